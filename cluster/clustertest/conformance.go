@@ -340,7 +340,7 @@ func testNoLeader(t *testing.T, s Suite, c *Cluster) {
 func testOversizedCommand(t *testing.T, s Suite, c *Cluster) {
 	op := state.Commit{Pipeline: "test"}
 	for i := range 5000 {
-		op.Sent = append(op.Sent, alert.Version{ID: alert.ID{byte(i >> 8), byte(i)}})
+		op.Sent = append(op.Sent, Sent(alert.Version{ID: alert.ID{byte(i >> 8), byte(i)}})...)
 	}
 	for _, m := range c.shape {
 		if _, err := c.Node(m.NodeID).Propose(t.Context(), op); err == nil {

@@ -8,6 +8,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // proposeEntry commits test entry i through the node.
@@ -19,13 +20,20 @@ func proposeEntry(ctx context.Context, n cluster.Coordinator, i int) error {
 // entryCommit returns a Commit that records test entry i in the pipeline "test".
 func entryCommit(i int) state.Op {
 	id := alert.ID{byte(i >> 16), byte(i >> 8), byte(i)}
-	return state.Commit{Pipeline: "test", Sent: []alert.Version{{ID: id, LastModified: alert.Millis(i + 1)}}}
+	return state.Commit{Pipeline: "test", Sent: Sent(alert.Version{ID: id, LastModified: alert.Millis(i + 1)})}
+}
+
+// Sent returns the versions as a Commit records them once they are delivered.
+func Sent(versions ...alert.Version) (list []ledger.Last) {
+	for _, v := range versions {
+		list = append(list, ledger.Last{Version: v, Delivery: ledger.Sent})
+	}
+	return list
 }
 
 // hasEntry reports whether the node's state holds test entry i.
 func hasEntry(n cluster.Coordinator, i int) bool {
-	_, ok := n.View().State.Sent("test", alert.ID{byte(i >> 16), byte(i >> 8), byte(i)})
-	return ok
+	return n.View().State.Entry("test", alert.ID{byte(i >> 16), byte(i >> 8), byte(i)}).Last.Exists()
 }
 
 // mustCommit commits test entry i through the node, or fails the test. In real time it retries

@@ -84,15 +84,15 @@ func FilledState(t testing.TB) *state.State {
 				Raised:   []string{fmt.Sprint("kind", i%3)},
 			}
 			for k := range 30 {
-				c.Sent = append(c.Sent, alert.Version{
+				c.Sent = append(c.Sent, Sent(alert.Version{
 					ID:           alertID(pipelineIndex*10_000 + i*100 + k),
 					LastModified: now - alert.Millis(k),
 					State:        uint8(k),
-				})
+				})...)
 			}
 			if i%8 == 0 {
 				v := alert.Version{ID: alertID(pipelineIndex*10_000 + i*100 + 99), LastModified: now}
-				c.Handled = append(c.Handled, v)
+				c.Handled = append(c.Handled, Sent(v)...)
 				c.Parked = []state.Parked{{
 					Key:          v.ID,
 					Version:      v,

@@ -96,8 +96,7 @@ func (w *world) committed(c state.Commit) bool {
 		w.unknown = true
 		w.t.Log(err)
 		w.primaryLeads()
-		_, ok := w.Node("primary").View().State.Sent(c.Pipeline, c.Sent[0].ID)
-		return ok
+		return w.Node("primary").View().State.Entry(c.Pipeline, c.Sent[0].ID).Last.Exists()
 	}
 	if err := errors.Join(err, res.Err); err != nil {
 		w.t.Fatalf("propose entry %d: %v", w.sent, err)

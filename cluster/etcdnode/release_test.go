@@ -20,6 +20,7 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cluster/state/statetest"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 var keepKeys = flag.String("keep-keys", "", "write testdata/keys/`VERSION`.json.gz, once for each release")
@@ -234,22 +235,25 @@ func filled(t *testing.T, c *clustertest.Cluster) {
 				}
 			}
 			for k := range 20 {
-				op.Sent = append(op.Sent, alert.Version{ID: id(p*100_000 + i*1000 + k), LastModified: now - alert.Millis(k), State: uint8(k * 12)})
+				op.Sent = append(op.Sent, clustertest.Sent(alert.Version{ID: id(p*100_000 + i*1000 + k), LastModified: now - alert.Millis(k), State: uint8(k * 12)})...)
 			}
 			v := alert.Version{ID: id(p*100_000 + i*1000 + 500), LastModified: now, State: 255}
-			op.Handled = append(op.Handled, v)
+			op.Handled = append(op.Handled, clustertest.Sent(v)...)
 			payload := bytes.Repeat([]byte{1, 2, 3}, 1+i/19*(50<<10)/3)
 			op.Parked = []state.Parked{{Key: v.ID, Version: v, At: at, Reason: "refused: größer", Endpoint: "lam", Status: 400, ResponseText: "no", Payload: payload}}
 			do(op)
 		}
 	}
-	// The third format. The Amend of d2 ends up in a base, because the pipeline is carried; that of d1 stays a delta.
+	// The amendment of d2 ends up in a base, because the pipeline is carried; that of d1 stays a delta.
 	amend := func(name string, p int) {
 		info, _ := c.Node("primary").View().State.Pipeline(name)
-		op := state.Amend{Pipeline: name, Rewinds: info.Rewinds, SetBack: alert.MillisOf(at.Add(-time.Minute))}
+		op := state.Commit{Pipeline: name, Overwrites: true, Rewinds: info.Rewinds, SetBack: alert.MillisOf(at.Add(-time.Minute))}
 		for k := range 20 {
-			op.Replaced = append(op.Replaced, alert.Version{ID: id(p*100_000 + k), LastModified: op.SetBack, State: uint8(k)})
-			op.Severities = append(op.Severities, alert.SeverityUpdate{ID: id(p*100_000 + k), Severity: alert.Error - alert.Severity(k%3)})
+			op.Handled = append(op.Handled, ledger.Last{
+				Version:  alert.Version{ID: id(p*100_000 + k), LastModified: op.SetBack, State: uint8(k)},
+				Delivery: ledger.Sent,
+				Severity: alert.Error - alert.Severity(k%3),
+			})
 		}
 		do(op)
 	}
@@ -346,7 +350,7 @@ func TestAFullPrefixIsReadBack(t *testing.T) {
 			t.Errorf("it is another state; damaged %q", read.damageText)
 		}
 		for name, id := range map[string]string{"alerts/d1": "0000000000100000", "alerts/e2": "0000000000200000"} {
-			if got := read.state.Severity(name, alert.ID([]byte(id))); got != alert.Error {
+			if got := read.state.Entry(name, alert.ID([]byte(id))).Last.Severity; got != alert.Error {
 				t.Errorf("%s has the severity %v, want the one that was sent", name, got)
 			}
 		}

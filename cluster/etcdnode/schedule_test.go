@@ -359,8 +359,8 @@ func (s *schedule) propose() {
 		}
 		s.next++
 		i, key := s.next, alert.ID{byte(s.next >> 8), byte(s.next)}
-		op := state.Op(state.Commit{Pipeline: "p", Sent: []alert.Version{{ID: key, LastModified: alert.Millis(i)}}})
-		has := func(st *state.State) bool { _, ok := st.Sent("p", key); return ok }
+		op := state.Op(state.Commit{Pipeline: "p", Sent: clustertest.Sent(alert.Version{ID: key, LastModified: alert.Millis(i)})})
+		has := func(st *state.State) bool { return st.Entry("p", key).Last.Exists() }
 		switch s.rng.IntN(5) {
 		case 0:
 			a := state.Accept{

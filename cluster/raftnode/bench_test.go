@@ -50,7 +50,7 @@ func BenchmarkCommit(b *testing.B) {
 			term := c.Leads()[0].Term
 			op := state.Commit{Pipeline: "p"}
 			for i := range 500 {
-				op.Sent = append(op.Sent, alert.Version{ID: alert.ID{byte(i >> 8), byte(i)}})
+				op.Sent = append(op.Sent, clustertest.Sent(alert.Version{ID: alert.ID{byte(i >> 8), byte(i)}})...)
 			}
 			took := make([]time.Duration, 0, b.N)
 			i := 0

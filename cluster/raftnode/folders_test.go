@@ -18,9 +18,11 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/cluster"
+	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/state"
 	"scomconnector/cluster/state/statetest"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // keepFolder writes what a release has to leave behind. Nothing in testdata/folders is ever written again.
@@ -211,25 +213,29 @@ func fillToLimits(t *testing.T, n *Node, term cluster.Term, part string) {
 	}
 }
 
-// amendToLimits gives the state the third format: as many severities and earlier times as one command may have, and a cursor that went back.
+// amendToLimits gives the state many severities and earlier times, and a cursor that went back.
 func amendToLimits(t *testing.T, n *Node, term cluster.Term, part byte) {
 	at := alert.MillisOf(time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC))
-	sent, amend := state.Commit{Pipeline: "p", Cursor: at}, state.Amend{Pipeline: "p", SetBack: at - 60_000}
-	for i := range state.MaxAmendEntries {
+	sent := state.Commit{Pipeline: "p", Cursor: at}
+	amend := state.Commit{Pipeline: "p", SetBack: at - 60_000, Overwrites: true}
+	for i := range 1000 {
 		id := alert.ID{part, byte(i >> 8), byte(i), 3}
-		sent.Sent = append(sent.Sent, alert.Version{ID: id, LastModified: at})
-		amend.Replaced = append(amend.Replaced, alert.Version{ID: id, LastModified: at - 60_000, State: uint8(i)})
-		amend.Severities = append(amend.Severities, alert.SeverityUpdate{ID: id, Severity: alert.Error - alert.Severity(i%3)})
+		sent.Sent = append(sent.Sent, clustertest.Sent(alert.Version{ID: id, LastModified: at})...)
+		amend.Handled = append(amend.Handled, ledger.Last{
+			Version:  alert.Version{ID: id, LastModified: at - 60_000, State: uint8(i)},
+			Delivery: ledger.Sent,
+			Severity: alert.Error - alert.Severity(i%3),
+		})
 	}
 	for _, op := range []state.Op{sent, amend} {
 		if res, err := term.Propose(t.Context(), op); err != nil || res.Err != nil {
 			t.Fatalf("%T: %v, %v", op, err, res.Err)
 		}
 	}
-	s, first := n.View().State, amend.Replaced[0]
+	s, first := n.View().State, amend.Handled[0]
 	p, _ := s.Pipeline("p")
-	if v, _ := s.Sent("p", first.ID); v != first || p.Cursor != amend.SetBack || s.Severity("p", first.ID) != alert.Error {
-		t.Errorf("the state lacks the amendment: %+v, %+v", p, v)
+	if last := s.Entry("p", first.ID).Last; last != first || p.Cursor != amend.SetBack {
+		t.Errorf("the state lacks the amendment: %+v, %+v", p, last)
 	}
 }
 

@@ -189,7 +189,7 @@ func TestPairAvailabilityNeverTakesOverWhileItsLogNamesAThirdMember(t *testing.T
 }
 
 func opened(n byte) state.Commit {
-	return state.Commit{Pipeline: "p", Start: true, Sent: []alert.Version{{ID: alert.ID{n}, LastModified: 1000}}}
+	return state.Commit{Pipeline: "p", Start: true, Sent: clustertest.Sent(alert.Version{ID: alert.ID{n}, LastModified: 1000})}
 }
 
 func TestTheReturningPartnerHandsOverWhatTheOlderCopyLacks(t *testing.T) {
@@ -217,14 +217,14 @@ func TestTheReturningPartnerHandsOverWhatTheOlderCopyLacks(t *testing.T) {
 				c.AwaitLeader(2 * bootWait)
 				s := c.Node("secondary")
 				closed := alert.Version{ID: alert.ID{1}, LastModified: 2000, State: alert.StateClosed}
-				mustPropose(t, s, state.Commit{Pipeline: "p", Sent: []alert.Version{closed}, Forget: 100_000})
+				mustPropose(t, s, state.Commit{Pipeline: "p", Sent: clustertest.Sent(closed), Forget: 100_000})
 				reunite(c, "primary")
 
 				st := s.View().State
-				if _, known := st.Sent("p", alert.ID{2}); !known {
+				if !st.Entry("p", alert.ID{2}).Last.Exists() {
 					t.Error("the alert that only the primary sent would never be closed")
 				}
-				if _, known := st.Sent("p", alert.ID{1}); !known {
+				if !st.Entry("p", alert.ID{1}).Last.Exists() {
 					t.Error("the primary went on alone and may have repeated the alert that the winner closed, but its close is not sent again")
 				}
 				if got := st.Outbox(10); len(got) != 1 || got[0].ID != request.ID {

@@ -65,11 +65,10 @@ func (s *schedule) op(i int, n clustertest.Node) (state.Op, ack) {
 		}
 	}
 	v := alert.Version{ID: key, LastModified: alert.Millis(i)}
-	return state.Commit{Pipeline: "p", Sent: []alert.Version{v}}, ack{
+	return state.Commit{Pipeline: "p", Sent: clustertest.Sent(v)}, ack{
 		what: fmt.Sprintf("entry %d", i),
 		has: func(st *state.State) bool {
-			_, ok := st.Sent("p", key)
-			return ok
+			return st.Entry("p", key).Last.Exists()
 		},
 	}
 }

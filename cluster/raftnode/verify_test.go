@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"scomconnector/cluster"
+	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
@@ -72,7 +73,7 @@ func commitN(t testing.TB, term cluster.Term, from, to int) {
 }
 
 func entryOf(i int) state.Op {
-	return state.Commit{Pipeline: "p", Sent: []alert.Version{{ID: alert.ID{byte(i >> 8), byte(i)}, LastModified: alert.Millis(i + 1)}}}
+	return state.Commit{Pipeline: "p", Sent: clustertest.Sent(alert.Version{ID: alert.ID{byte(i >> 8), byte(i)}, LastModified: alert.Millis(i + 1)})}
 }
 
 func count(n *Node) int {

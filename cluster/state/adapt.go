@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // Adapt is the leader's half of a merge between the two sides of a split cluster. It turns an op
@@ -102,22 +103,22 @@ func (ps pipelines) adapt(theirs Commit, otherNames []string) Op {
 	}
 	missing := Commit{Pipeline: name, Rewinds: p.rewinds}
 	for _, v := range theirs.Handled {
-		switch own, known := p.delivered.get(v.ID); {
-		// A full map must not keep a node from rejoining.
-		case !known && p.delivered.count+len(missing.Handled) < MaxRemembered:
-			missing.Handled = append(missing.Handled, v)
-		case known && own.State == alert.StateClosed && v.Modified() > own.LastModified:
+		switch own := p.delivered.get(v.ID).Last; {
+		case !own.Exists():
+			if p.delivered.count+len(missing.Handled) < MaxRemembered { // a full map must not keep a node from rejoining
+				missing.Handled = append(missing.Handled, v)
+			}
+		case own.IsClosed() && v.LastModified > own.LastModified:
 			// The alert was reopened. It is unknown which side posted last, so it is sent again.
-			v.LastModified = v.Modified()
-			missing.Handled = append(missing.Handled, v.AsResend())
-		case known && own.State >= alert.StateResolved && v.State < own.State:
+			missing.Handled = append(missing.Handled, own.InDoubt(v.Version))
+		case own.IsConfirmed() && own.State >= alert.StateResolved && v.State < own.State:
 			// The other side may have posted or repeated the alert after this side's close, so the
 			// close is sent again.
-			missing.Handled = append(missing.Handled, own.AsUnknownState())
-		case known && own.IsAttempt() && !v.IsAttempt():
+			missing.Handled = append(missing.Handled, own.InDoubt(own.Version))
+		case !own.IsConfirmed() && v.IsConfirmed():
 			// The other side has confirmed that the alert is open at the destination, so the Filter
 			// must not hold back its updates.
-			missing.Handled = append(missing.Handled, v.AsResend())
+			missing.Handled = append(missing.Handled, own.InDoubt(v.Version))
 		}
 	}
 	if len(missing.Handled) == 0 {
@@ -150,7 +151,7 @@ func PipelineOf(op Op) string {
 
 // maxVersionsPerCommit limits the versions in one Commit of MergeSentAlerts. It leaves space in the
 // command for the longest pipeline name and the longest token.
-const maxVersionsPerCommit = (MaxCommandBytes - 2<<10) / maxVersionBytes
+const maxVersionsPerCommit = (MaxCommandBytes - 2<<10) / maxEntryBytes
 
 // MergeSentAlerts returns the part of a merge that must go through Adapt: each pipeline's position,
 // and the alerts that are open at its destination. The winning side may have the older copy of the
@@ -161,7 +162,7 @@ const maxVersionsPerCommit = (MaxCommandBytes - 2<<10) / maxVersionBytes
 func MergeSentAlerts(yielded *State, unshared func(alert.ID) bool) (ops []Commit) {
 	for _, p := range yielded.Pipelines() {
 		c := Commit{Pipeline: p.Name, Start: p.Started, Cursor: p.Cursor, Floor: p.Floor}
-		open := slices.DeleteFunc(yielded.OpenAlerts(p.Name), func(v alert.Version) bool { return !unshared(v.ID) })
+		open := slices.DeleteFunc(slices.Collect(yielded.OpenAlerts(p.Name)), func(v ledger.Last) bool { return !unshared(v.ID) })
 		if len(open) == 0 && p.Started {
 			ops = append(ops, c)
 		}

@@ -57,6 +57,29 @@ func (f *codec) string(all ...*string) {
 	}
 }
 
+func (f *codec) strings(all ...*[]string) {
+	for _, v := range all {
+		codeField(f, v, appendStrings, (*reader).strings)
+	}
+}
+
+func (f *codec) bool(all ...*bool) {
+	for _, v := range all {
+		codeField(f, v, appendBool, (*reader).bool)
+	}
+}
+
+// codeUnsigned codes a number that is never negative. It rejects one that T cannot hold.
+func codeUnsigned[T ~uint8 | ~uint16 | ~uint32 | ~int | ~int64](f *codec, v *T) {
+	if f.in == nil {
+		f.out = binary.AppendUvarint(f.out, uint64(*v))
+	} else if n := f.in.uvarint(); T(n) >= 0 && uint64(T(n)) == n {
+		*v = T(n)
+	} else {
+		f.in.fail(errNumber)
+	}
+}
+
 func (f *codec) number(all ...*uint64) {
 	for _, v := range all {
 		codeField(f, v, binary.AppendUvarint, (*reader).uvarint)
@@ -69,23 +92,21 @@ func (f *codec) millis(all ...*alert.Millis) {
 	}
 }
 
-// size codes limits from the settings, and counts of records.
+// size codes limits from the settings, and counts of records. They are not bounded by the remaining
+// bytes, so callers must not allocate by them.
 func (f *codec) size(all ...*int) {
 	for _, v := range all {
-		codeField(f, v, func(b []byte, n int) []byte { return binary.AppendUvarint(b, uint64(n)) }, (*reader).size)
+		codeUnsigned(f, v)
 	}
 }
 
-func (f *codec) id(v *alert.ID)              { codeField(f, v, appendID, (*reader).id) }
-func (f *codec) byte(v *byte)                { codeField(f, v, appendByte, (*reader).byte) }
-func (f *codec) bool(v *bool)                { codeField(f, v, appendBool, (*reader).bool) }
-func (f *codec) bytes(v *[]byte)             { codeField(f, v, appendString[[]byte], (*reader).bytes) }
-func (f *codec) strings(v *[]string)         { codeField(f, v, appendStrings, (*reader).strings) }
-func (f *codec) time(v *time.Time)           { codeField(f, v, appendTime, (*reader).time) }
-func (f *codec) epoch(v *Epoch)              { codeField(f, v, appendEpoch, (*reader).epoch) }
-func (f *codec) token(v *Token)              { codeField(f, v, appendToken, (*reader).token) }
-func (f *codec) versions(v *[]alert.Version) { codeField(f, v, appendVersions, (*reader).versions) }
-func (f *codec) outcome(v *RequestOutcome)   { codeField(f, v, appendByte, (*reader).outcome) }
+func (f *codec) id(v *alert.ID)            { codeField(f, v, appendID, (*reader).id) }
+func (f *codec) byte(v *byte)              { codeField(f, v, appendByte, (*reader).byte) }
+func (f *codec) bytes(v *[]byte)           { codeField(f, v, appendString[[]byte], (*reader).bytes) }
+func (f *codec) time(v *time.Time)         { codeField(f, v, appendTime, (*reader).time) }
+func (f *codec) epoch(v *Epoch)            { codeField(f, v, appendEpoch, (*reader).epoch) }
+func (f *codec) token(v *Token)            { codeField(f, v, appendToken, (*reader).token) }
+func (f *codec) outcome(v *RequestOutcome) { codeField(f, v, appendByte, (*reader).outcome) }
 
 // opCodecs defines the format of each kind of op.
 var opCodecs = map[opKind]func(*codec, Op) Op{
@@ -94,10 +115,6 @@ var opCodecs = map[opKind]func(*codec, Op) Op{
 		f.time(&x.At)
 	}),
 	kindCommit: opCodec((*codec).commit),
-	kindCommitRewound: opCodec(func(f *codec, x *Commit) {
-		f.number(&x.Rewinds)
-		f.commit(x)
-	}),
 	kindSetConfig: opCodec(func(f *codec, x *SetConfig) {
 		f.number(&x.ExpectedVersion)
 		f.bytes(&x.Text)
@@ -111,6 +128,7 @@ var opCodecs = map[opKind]func(*codec, Op) Op{
 	kindRewind: opCodec((*codec).rewind),
 	kindRewindKeeping: opCodec(func(f *codec, x *Rewind) {
 		f.rewind(x)
+		f.byte(&x.MinEndState)
 		x.KeepDelivered = true
 	}),
 	kindUnpark: opCodec(func(f *codec, x *Unpark) {
@@ -135,7 +153,8 @@ var opCodecs = map[opKind]func(*codec, Op) Op{
 		f.string(&x.Node)
 		f.epoch(&x.Epoch)
 		f.string(&x.Pipeline)
-		f.strings(&x.Raised)
+		f.strings(&x.Raised, &x.Unconfirmed)
+		f.flags(&x.Flags)
 		codeList(f, &x.Parked, minParkedBytes, (*codec).parked)
 	}),
 	kindAdoptSettings: opCodec(func(f *codec, x *AdoptSettings) {
@@ -186,8 +205,6 @@ var opCodecs = map[opKind]func(*codec, Op) Op{
 		f.string(&x.Pipeline)
 		codeList(f, &x.Alerts, len(alert.ID{}), (*codec).id)
 	}),
-	kindAmend:           opCodec((*codec).amend),
-	kindDowngrade:       opCodec(func(*codec, *Downgrade) {}),
 	kindPasswordMark:    opCodec((*codec).passwordMark),
 	kindSetMute:         opCodec((*codec).setMute),
 	kindSetExtendedMute: opCodec((*codec).setExtendedMute),
@@ -205,13 +222,13 @@ func opCodec[T Op](code func(*codec, *T)) func(*codec, Op) Op {
 
 func (f *codec) commit(x *Commit) {
 	f.string(&x.Pipeline)
+	f.number(&x.Rewinds)
 	f.bool(&x.Start)
-	f.millis(&x.Cursor, &x.Floor, &x.Forget)
-	f.strings(&x.Raised)
-	f.strings(&x.Cleared)
+	f.millis(&x.Cursor, &x.Floor, &x.EvaluatedUpTo, &x.SetBack)
+	f.strings(&x.Raised, &x.Cleared, &x.Unconfirmed)
+	f.flagEdit(&x.Flags)
 	codeList(f, &x.Parked, minParkedBytes, (*codec).parked)
-	f.versions(&x.Sent)
-	f.versions(&x.Handled)
+	f.mapChanges(x)
 }
 
 const minParkedBytes = 16 + minVersionBytes + 2 + 5
@@ -230,7 +247,7 @@ func (f *codec) parked(x *Parked) {
 
 func (f *codec) noteLogon(x *NoteLogon) {
 	f.string(&x.Account)
-	f.secretHash(&x.SecretHash)
+	codeUnsigned(f, &x.SecretHash)
 	codeField(f, &x.Event, appendByte, (*reader).logonEvent)
 	f.time(&x.At)
 	f.time(&x.Until)
@@ -239,15 +256,11 @@ func (f *codec) noteLogon(x *NoteLogon) {
 
 func (f *codec) logon(x *LogonBlock) {
 	f.string(&x.Account)
-	f.secretHash(&x.SecretHash)
+	codeUnsigned(f, &x.SecretHash)
 	f.number(&x.Rejections, &x.OpenAttempts)
 	f.time(&x.At)
 	f.time(&x.Until)
 	f.string(&x.Reason, &x.Console, &x.Node)
-}
-
-func (f *codec) secretHash(v *uint16) {
-	codeField(f, v, func(b []byte, n uint16) []byte { return binary.AppendUvarint(b, uint64(n)) }, (*reader).secretHash)
 }
 
 const minRequestBytes = 2 + 16 + 2 + 2 + 2 + 3
@@ -335,7 +348,17 @@ func (f *codec) meta(x *contents) {
 	f.number(&x.droppedTotals.Accepted, &x.droppedTotals.Parked)
 }
 
-func (f *codec) position(x *position, version byte) {
+// The formats of a pipeline. A release that knows only the first two takes the third for the data of
+// a newer release, and stops.
+const (
+	pipelineWithVersions byte = iota
+	pipelineWithSeverities
+	pipelineWithEntries
+)
+
+// position codes a pipeline's small fields in a snapshot of the given version, and returns the
+// pipeline's format. A stored part has the newest version, but may end before the format.
+func (f *codec) position(x *position, version byte) (format byte) {
 	f.bool(&x.started)
 	f.millis(&x.cursor, &x.floor)
 	if version > 1 {
@@ -344,9 +367,24 @@ func (f *codec) position(x *position, version byte) {
 	f.number(&x.accepted, &x.parkedEver)
 	f.strings(&x.raised)
 	f.time(&x.removedAt)
-	if version > withSendRequests {
-		f.bool(&x.amended)
+
+	if f.in == nil {
+		format = pipelineWithEntries
+		f.byte(&format)
+	} else if version > withSendRequests && len(f.in.unread) > 0 {
+		f.byte(&format)
 	}
+	switch format {
+	case pipelineWithVersions, pipelineWithSeverities:
+		x.raised, x.unconfirmed, x.flags = splitOldSet(x.raised)
+	case pipelineWithEntries:
+		f.millis(&x.evaluatedUpTo)
+		f.strings(&x.unconfirmed)
+		f.flags(&x.flags)
+	default:
+		f.in.fail(ErrUnknownCommand)
+	}
+	return format
 }
 
 func (f *codec) accept(x *Accept) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // commit applies a Commit as a whole or not at all. It runs all checks before it changes anything.
@@ -21,7 +22,9 @@ func (ps pipelines) commit(c *Commit) (Result, Parts) {
 
 	ps[c.Pipeline] = p
 	parts := []Part{{Kind: PartPipeline, Pipeline: c.Pipeline}}
-	if p.recordVersions(c) {
+	sent, changed := p.delivered.record(c)
+	p.accepted += sent
+	if changed {
 		parts = append(parts, Part{Kind: PartDelta, Pipeline: c.Pipeline})
 	}
 	for i := range c.Parked {
@@ -31,7 +34,9 @@ func (ps pipelines) commit(c *Commit) (Result, Parts) {
 	if len(p.sendRequests) > 0 {
 		parts = append(parts, p.completeSendRequests(c.Pipeline, c.sentOrParked())...)
 	}
-	p.raised = updateRaised(p.raised, c.Raised, c.Cleared)
+	p.raised = without(ledger.Union(p.raised, c.Raised), c.Cleared)
+	p.unconfirmed = without(ledger.Union(p.unconfirmed, c.Unconfirmed), slices.Concat(c.Raised, c.Cleared))
+	p.flags.Apply(c.Flags)
 	p.advance(c)
 	return Result{}, partsOf(parts...)
 }
@@ -43,10 +48,11 @@ func (p *pipeline) checkCommit(c *Commit) error {
 	if c.Rewinds != p.rewinds {
 		return ErrRewound
 	}
-	if !p.delivered.fits(c.Forget, c.Sent, c.Handled) {
+	if !p.delivered.fits(c) {
 		return ErrFull
 	}
-	if len(c.Raised) > 0 && len(updateRaised(p.raised, c.Raised, c.Cleared)) > maxAlarmKinds {
+	raised := slices.Concat(c.Raised, c.Unconfirmed)
+	if len(raised) > 0 && len(without(ledger.Union(p.raised, p.unconfirmed, raised), c.Cleared)) > maxAlarmKinds {
 		return ErrFull
 	}
 	return p.checkParked(c.Parked)
@@ -99,26 +105,8 @@ func (e *Parked) size() int {
 	return fixed + len(e.Reason) + len(e.Endpoint) + len(e.ResponseText) + len(e.Payload)
 }
 
-// recordVersions applies c to the delivered map, and reports whether the map changed.
-//
-// Sent comes first, so that a version is counted even if Handled has a newer version of the same
-// alert. Forgetting comes last, so that a commit has the same effect whole as in pieces, of which
-// only the last forgets.
-func (p *pipeline) recordVersions(c *Commit) bool {
-	changed := false
-	for _, v := range c.Sent {
-		if p.delivered.put(v) {
-			p.accepted++
-			changed = true
-		}
-	}
-	for _, v := range c.Handled {
-		changed = p.delivered.put(v) || changed
-	}
-	return p.delivered.forget(c.Forget) || changed
-}
-
-// advance moves the pipeline's position. The cursor only rises, and the floor is set once.
+// advance moves the pipeline's position. The floor is set once, and the times rise unless c sets
+// them back.
 func (p *pipeline) advance(c *Commit) {
 	if c.Start && !p.started {
 		p.started = true
@@ -127,15 +115,19 @@ func (p *pipeline) advance(c *Commit) {
 	if c.Cursor != 0 { // zero means "unchanged", but would exceed a cursor before 1970
 		p.cursor = max(p.cursor, c.Cursor)
 	}
+	p.evaluatedUpTo = max(p.evaluatedUpTo, c.EvaluatedUpTo)
+	if c.SetBack != 0 {
+		p.setBack(c.SetBack)
+	}
 }
 
-// updateRaised returns the sorted set of kinds, with raise added and then cleared removed.
-func updateRaised(kinds, raise, cleared []string) []string {
-	if len(raise)+len(cleared) == 0 {
-		return kinds
-	}
-	out := slices.Concat(kinds, raise)
-	slices.Sort(out)
-	out = slices.Compact(out)
-	return slices.DeleteFunc(out, func(k string) bool { return slices.Contains(cleared, k) })
+func (p *pipeline) setBack(to alert.Millis) {
+	p.cursor = min(p.cursor, to)
+	p.floor = min(p.floor, to)
+	p.evaluatedUpTo = min(p.evaluatedUpTo, to)
+}
+
+// without removes the unwanted kinds of alarms from kinds. The result is nil if none is left.
+func without(kinds, unwanted []string) []string {
+	return ledger.Union(slices.DeleteFunc(kinds, func(k string) bool { return slices.Contains(unwanted, k) }))
 }

@@ -3,8 +3,6 @@ package state
 import (
 	"errors"
 	"fmt"
-
-	"scomconnector/poller/alert"
 )
 
 // ErrUnknownCommand is wrapped by Decode, Apply, Restore and others for data in the format of a
@@ -12,8 +10,8 @@ import (
 // and report that it needs an upgrade.
 var ErrUnknownCommand = errors.New("written by a newer version of this program")
 
-// Decode is the inverse of Encode, in this and all earlier releases. Each command has exactly one
-// encoding, and any other is rejected. The result shares no memory with data.
+// Decode is the inverse of Encode. It also reads the commands of all earlier releases, as the ops
+// that replace them. The result shares no memory with data.
 //
 // Decode does not check the limits for proposals, because lowering a limit must not make an
 // existing log unreadable.
@@ -28,38 +26,21 @@ func Decode(data []byte) (Command, error) {
 		return Command{}, fmt.Errorf("decode command: %w", r.err)
 	}
 
-	codeOp, known := opCodecs[k]
-	if !known {
-		return Command{}, fmt.Errorf("decode command of kind %d: %w", k, ErrUnknownCommand)
-	}
-
 	c := Command{Token: r.token()}
-	c.Op = codeOp(&codec{in: r}, nil)
-	if c.Op.kind() != k {
-		r.fail(errNumber)
+	if codeOp, known := opCodecs[k]; known {
+		c.Op = codeOp(&codec{in: r}, nil)
+		if c.Op.kind() != k {
+			r.fail(errNumber)
+		}
+	} else if decodeOld, known := oldOps[k]; known {
+		c.Op = decodeOld(&codec{in: r})
+	} else {
+		return Command{}, fmt.Errorf("decode command of kind %d: %w", k, ErrUnknownCommand)
 	}
 	if err := r.finish(); err != nil {
 		return Command{}, fmt.Errorf("decode command of kind %d: %w", k, err)
 	}
 	return c, nil
-}
-
-func (r *reader) versions() []alert.Version {
-	n := r.count(minVersionBytes)
-	if n == 0 {
-		return nil
-	}
-	vs := make([]alert.Version, 0, n)
-	var prev alert.Millis
-	for range n {
-		v := r.version(prev)
-		if r.err != nil {
-			return vs
-		}
-		vs = append(vs, v)
-		prev = v.LastModified
-	}
-	return vs
 }
 
 func (r *reader) previousNames() map[string]string {

@@ -7,14 +7,15 @@ import (
 	"slices"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
-// deliveredMap is a pipeline's delivered map: the newest version that was sent of each alert. The zero
-// value is empty.
+// deliveredMap is a pipeline's delivered map, which has a ledger.Entry for each alert. The zero value
+// is empty.
 //
-// Its entries take 24 bytes, contain no pointers, and are kept in slices sorted by ID. Compared
-// with a Go map, that halves the memory, gives the garbage collector nothing to scan, lets one
-// memmove copy a slice, and keeps the entries in the order in which a snapshot writes them.
+// Its entries are packed, and kept in slices sorted by ID. Compared with a Go map, that halves the
+// memory, lets one memmove copy a slice, and keeps the entries in the order in which a snapshot
+// writes them.
 //
 // The map is stored in 256 shards. In memory each shard is divided into 16 slices by the first hex
 // digit of the ID, because an insertion moves all later entries of its slice: 60 on average in a
@@ -26,11 +27,12 @@ type deliveredMap struct {
 	// copied before it is changed.
 	unshared [ShardCount]uint16
 	count    int // number of entries
-	// closed indexes the IDs of closed versions by the 10 s bucket of their last modification, so
-	// that forget need not scan the whole map. An ID may stay listed after its version has changed.
-	// That has no effect on the state, because forget checks the entry itself.
-	closed        map[int64][]alert.ID
-	closedBuckets []int64 // the keys of closed, sorted
+	// expiring indexes the IDs of entries by the 10 s bucket in which their closed version or their
+	// baseline expires, so that forget need not scan the whole map. An ID may stay listed after its
+	// entry has changed. That has no effect on the state, because forget checks the entry itself.
+	expiring        map[int64][]alert.ID
+	expiringBuckets []int64      // the keys of expiring, sorted
+	newestClose     alert.Millis // no closed version is later; see withOldFacts
 }
 
 // shards holds all slices of a delivered map, numbered consecutively across the shards. A shard
@@ -58,40 +60,6 @@ func (a *shards) all(yield func(int, []deliveredEntry) bool) {
 			}
 		}
 	}
-}
-
-// deliveredEntry is an alert's version and the severity that was sent, packed to save memory.
-type deliveredEntry struct {
-	id     alert.ID
-	packed int64 // Millis << 10 | severity << 8 | state
-}
-
-const severityBits = 3 << 8
-
-func newEntry(v alert.Version) deliveredEntry {
-	return deliveredEntry{id: v.ID, packed: int64(v.LastModified)<<10 | int64(v.State)}
-}
-
-func (e deliveredEntry) lastModified() alert.Millis { return alert.Millis(e.packed >> 10) }
-func (e deliveredEntry) severity() alert.Severity {
-	return alert.Severity(e.packed & severityBits >> 8)
-}
-func (e deliveredEntry) isClosed() bool { return uint8(e.packed) == alert.StateClosed }
-func (e deliveredEntry) version() alert.Version {
-	return alert.Version{ID: e.id, LastModified: e.lastModified(), State: uint8(e.packed)}
-}
-
-func (e deliveredEntry) withVersion(v alert.Version) deliveredEntry {
-	return newEntry(v).withSeverity(e.severity())
-}
-
-func (e deliveredEntry) withSeverity(s alert.Severity) deliveredEntry {
-	return deliveredEntry{id: e.id, packed: e.packed&^severityBits | int64(s)<<8}
-}
-
-// forgettable reports whether e is closed and older than bound.
-func (e deliveredEntry) forgettable(bound alert.Millis) bool {
-	return e.isClosed() && e.lastModified() < bound
 }
 
 // shardOf returns the shard of id. It mixes all bytes, because SCOM's GUIDs are random, but SQL
@@ -157,39 +125,102 @@ func searchEntries(list []deliveredEntry, id alert.ID) (int, bool) {
 	return lo, lo < len(list) && list[lo].id == id
 }
 
-func (d *deliveredMap) entry(id alert.ID) (deliveredEntry, bool) {
+// get returns the alert's entry, or the zero value.
+func (d *deliveredMap) get(id alert.ID) ledger.Entry {
 	list := d.shards.slice(sliceOf(id))
-	i, ok := searchEntries(list, id)
-	if !ok {
-		return deliveredEntry{}, false
+	if i, known := searchEntries(list, id); known {
+		return list[i].unpack()
 	}
-	return list[i], true
+	return ledger.Entry{}
 }
 
-func (d *deliveredMap) get(id alert.ID) (alert.Version, bool) {
-	e, ok := d.entry(id)
-	return e.version(), ok
-}
-
-// put records v, unless the map already has v or a newer version. It reports whether it recorded v.
-func (d *deliveredMap) put(v alert.Version) bool {
-	sliceNum := sliceOf(v.ID)
-	i, known := searchEntries(d.shards.slice(sliceNum), v.ID)
-	if known && !v.Supersedes(d.shards.slice(sliceNum)[i].version()) {
-		return false
-	}
-
-	list := d.writable(sliceNum)
+// update replaces the alert's entry by the result of change, and reports whether that differs. The
+// zero value stands for no entry.
+func (d *deliveredMap) update(id alert.ID, change func(ledger.Entry) ledger.Entry) bool {
+	s := sliceOf(id)
+	var before ledger.Entry
+	i, known := searchEntries(d.shards.slice(s), id)
 	if known {
-		list[i] = list[i].withVersion(v)
-	} else {
-		d.setSlice(sliceNum, slices.Insert(growIfFull(list), i, newEntry(v)))
-		d.count++
+		before = d.shards.slice(s)[i].unpack()
 	}
-	if v.State == alert.StateClosed {
-		d.indexClosed(v)
+
+	switch after := change(before); {
+	case after == before:
+		return false
+	case after == ledger.Entry{}:
+		d.setSlice(s, slices.Delete(d.writable(s), i, i+1))
+		d.count--
+	case known:
+		d.writable(s)[i] = pack(id, after)
+		d.indexExpiry(id, before, after)
+	default:
+		d.setSlice(s, slices.Insert(growIfFull(d.writable(s)), i, pack(id, after)))
+		d.count++
+		d.indexExpiry(id, before, after)
 	}
 	return true
+}
+
+// updateAll is update for every entry. It reallocates the slices that change, to release the memory
+// of those that shrink.
+func (d *deliveredMap) updateAll(change func(ledger.Entry) ledger.Entry) {
+	var kept []deliveredEntry
+	for s, list := range d.shards.all {
+		kept = kept[:0]
+		for _, packed := range list {
+			before := packed.unpack()
+			if after := change(before); after == before {
+				kept = append(kept, packed)
+			} else if after != (ledger.Entry{}) {
+				kept = append(kept, pack(packed.id, after))
+				d.indexExpiry(packed.id, before, after)
+			}
+		}
+		if !slices.Equal(kept, list) {
+			d.setSlice(s, append(make([]deliveredEntry, 0, capacityFor(len(kept))), kept...))
+			d.count -= len(list) - len(kept)
+		}
+	}
+}
+
+// record applies c to the map. It returns how many of c.Sent it has recorded, and whether the map
+// has changed.
+//
+// Sent comes first, so that a version is counted even if Handled has a newer version of the same
+// alert. Forgetting comes last, so that a commit has the same effect whole as in pieces, of which
+// only the last forgets.
+func (d *deliveredMap) record(c *Commit) (sent uint64, changed bool) {
+	for _, last := range c.Sent {
+		if d.update(last.ID, func(e ledger.Entry) ledger.Entry { return c.withLast(e, last) }) {
+			sent++
+			changed = true
+		}
+	}
+	for _, last := range c.Handled {
+		changed = d.update(last.ID, func(e ledger.Entry) ledger.Entry { return c.withLast(e, last) }) || changed
+	}
+	for _, b := range c.Baselines {
+		d.update(b.ID, func(e ledger.Entry) ledger.Entry { return ledger.Entry{Last: e.Last, Baseline: b.Baseline} })
+		d.removeOldBaseline(b.ID)
+		changed = true
+	}
+	changed = d.recordOldSeverities(c.oldSeverities) || changed
+	return sent, d.forget(c.Forget) || changed
+}
+
+// withLast returns e with one of c's versions, unless e has a newer one.
+func (c *Commit) withLast(e ledger.Entry, last ledger.Last) ledger.Entry {
+	if c.isOld {
+		last.Severity = e.Last.Severity
+	}
+	replaces := last.Supersedes(e.Last)
+	if c.Overwrites {
+		replaces = e.Last.Exists()
+	}
+	if replaces {
+		e.Last = last
+	}
+	return e
 }
 
 // writable returns slice s for modification. It first copies a slice that a snapshot may share.
@@ -238,169 +269,74 @@ func bucketOf(m alert.Millis) int64 {
 	return b
 }
 
-// indexClosed adds v to the index of closed versions.
-func (d *deliveredMap) indexClosed(v alert.Version) {
-	if d.closed == nil {
-		d.closed = map[int64][]alert.ID{}
+// indexExpiry lists an entry under the times at which its halves expire, if these have changed.
+func (d *deliveredMap) indexExpiry(id alert.ID, before, after ledger.Entry) {
+	if after.Last.IsClosed() && after.Last.Version != before.Last.Version {
+		d.expireAt(id, after.Last.LastModified)
+		d.newestClose = max(d.newestClose, after.Last.LastModified)
 	}
-	b := bucketOf(v.LastModified)
-	ids, known := d.closed[b]
+	if after.Baseline.Kind != ledger.NoBaseline && after.Baseline != before.Baseline {
+		d.expireAt(id, after.Baseline.ExpiresAt)
+	}
+}
+
+func (d *deliveredMap) expireAt(id alert.ID, at alert.Millis) {
+	if d.expiring == nil {
+		d.expiring = map[int64][]alert.ID{}
+	}
+	b := bucketOf(at)
+	ids, known := d.expiring[b]
 	if !known {
-		i, _ := slices.BinarySearch(d.closedBuckets, b)
-		d.closedBuckets = slices.Insert(d.closedBuckets, i, b)
+		i, _ := slices.BinarySearch(d.expiringBuckets, b)
+		d.expiringBuckets = slices.Insert(d.expiringBuckets, i, b)
 	}
-	d.closed[b] = append(ids, v.ID)
+	d.expiring[b] = append(ids, id)
 }
 
-// forget drops the closed versions that were last modified before the 10 s bucket that contains
-// before. Open versions stay, however old they are. It reports whether it dropped any.
+// forget drops the closed versions and the baselines that expire before the 10 s bucket that
+// contains before. Open versions stay, however old they are. It reports whether any may have expired.
 func (d *deliveredMap) forget(before alert.Millis) bool {
-	expiredBuckets, _ := slices.BinarySearch(d.closedBuckets, bucketOf(before))
-	if expiredBuckets == 0 {
-		return false
+	expiredBuckets, _ := slices.BinarySearch(d.expiringBuckets, bucketOf(before))
+	var ids []alert.ID
+	for _, b := range d.expiringBuckets[:expiredBuckets] {
+		ids = append(ids, d.expiring[b]...)
+		delete(d.expiring, b)
 	}
+	d.expiringBuckets = slices.Delete(d.expiringBuckets, 0, expiredBuckets)
 
-	bound := forgetBound(before)
-	countBefore := d.count
-	listed := 0
-	for _, b := range d.closedBuckets[:expiredBuckets] {
-		listed += len(d.closed[b])
-	}
-	if listed > d.count/16 {
-		// One pass over the whole map is cheaper than shifting a slice for each entry.
-		d.removeIf(func(e deliveredEntry) bool { return e.forgettable(bound) })
+	expire := func(e ledger.Entry) ledger.Entry { return withoutExpired(e, before) }
+	if len(ids) > d.count/16 { // one pass over the whole map is cheaper than shifting a slice for each entry
+		d.updateAll(expire)
 	} else {
-		for _, b := range d.closedBuckets[:expiredBuckets] {
-			d.removeForgettable(d.closed[b], bound)
+		for _, id := range ids {
+			d.update(id, expire)
 		}
 	}
+	return len(ids) > 0
+}
 
-	for _, b := range d.closedBuckets[:expiredBuckets] {
-		delete(d.closed, b)
+// withoutExpired returns what forget leaves of e.
+func withoutExpired(e ledger.Entry, before alert.Millis) ledger.Entry {
+	if e.Last.IsClosed() && bucketOf(e.Last.LastModified) < bucketOf(before) {
+		e.Last = ledger.Last{}
 	}
-	d.closedBuckets = slices.Delete(d.closedBuckets, 0, expiredBuckets)
-	return d.count != countBefore
-}
-
-// forgetBound rounds before down to the start of its bucket.
-func forgetBound(before alert.Millis) alert.Millis {
-	return alert.Millis(bucketOf(before) * bucketMillis)
-}
-
-func (d *deliveredMap) removeForgettable(ids []alert.ID, bound alert.Millis) {
-	for _, id := range ids {
-		s := sliceOf(id)
-		i, known := searchEntries(d.shards.slice(s), id)
-		if !known || !d.shards.slice(s)[i].forgettable(bound) {
-			continue
-		}
-		d.setSlice(s, slices.Delete(d.writable(s), i, i+1))
-		d.count--
+	if bucketOf(e.Baseline.ExpiresAt) < bucketOf(before) {
+		e.Baseline = ledger.Baseline{}
 	}
+	return e
 }
 
-// removeIf removes the entries for which drop returns true. It reallocates the slices that shrink,
-// to release their memory.
-func (d *deliveredMap) removeIf(drop func(deliveredEntry) bool) {
-	for sliceNum, list := range d.shards.all {
-		dropped := 0
-		for _, e := range list {
-			if drop(e) {
-				dropped++
-			}
-		}
-		if dropped == 0 {
-			continue
-		}
-
-		kept := make([]deliveredEntry, 0, capacityFor(len(list)-dropped))
-		for _, e := range list {
-			if !drop(e) {
-				kept = append(kept, e)
-			}
-		}
-		d.setSlice(sliceNum, kept)
-		d.count -= dropped
-	}
-}
-
-// rewind drops every version last modified at or after to, open or closed.
-func (d *deliveredMap) rewind(to alert.Millis) {
-	d.removeIf(func(e deliveredEntry) bool { return e.lastModified() >= to })
-	d.rebuildClosedIndex()
-}
-
-// markForResend marks every version last modified at or after to, so that it is sent again.
-func (d *deliveredMap) markForResend(to alert.Millis) {
-	to = max(to, minMillis+1) // AsResend may subtract a millisecond
-	for s, list := range d.shards.all {
-		for i, e := range list {
-			if e.lastModified() >= to {
-				d.writable(s)[i] = e.withVersion(e.version().AsResend())
-			}
-		}
-	}
-	d.rebuildClosedIndex()
-}
-
-// rebuildClosedIndex rebuilds the index of closed versions from the entries.
-func (d *deliveredMap) rebuildClosedIndex() {
-	d.closed = nil
-	d.closedBuckets = nil
-	for _, list := range d.shards.all {
-		for _, e := range list {
-			if e.isClosed() {
-				d.indexClosed(e.version())
-			}
-		}
-	}
-}
-
-// fits reports whether the map would have at most MaxRemembered entries after recording sent and
-// handled, and then calling forget(before).
-func (d *deliveredMap) fits(before alert.Millis, sent, handled []alert.Version) bool {
-	if d.count+len(sent)+len(handled) <= MaxRemembered {
+// fits reports whether the map would have at most MaxRemembered entries after recording c.
+func (d *deliveredMap) fits(c *Commit) bool {
+	if d.count+len(c.Sent)+len(c.Handled)+len(c.Baselines) <= MaxRemembered {
 		return true
 	}
-
-	bound := forgetBound(before)
-	updated := make(map[alert.ID]deliveredEntry, len(sent)+len(handled))
-	for _, list := range [][]alert.Version{sent, handled} {
-		for _, v := range list {
-			old, known := d.get(v.ID)
-			if e, repeated := updated[v.ID]; repeated {
-				old = e.version()
-				known = true
-			}
-			if !known || v.Supersedes(old) {
-				updated[v.ID] = newEntry(v)
-			}
-		}
+	trial := deliveredMap{shards: d.shards, count: d.count} // it copies each slice that it changes
+	trial.record(c)
+	if trial.count > MaxRemembered { // the trial has no index of the earlier entries that expire
+		trial.updateAll(func(e ledger.Entry) ledger.Entry { return withoutExpired(e, c.Forget) })
 	}
-
-	n := 0
-	for _, e := range updated {
-		if !e.forgettable(bound) {
-			n++
-		}
-	}
-	for _, list := range d.shards.all {
-		for _, e := range list {
-			if _, replaced := updated[e.id]; !replaced && !e.forgettable(bound) {
-				n++
-			}
-		}
-	}
-	return n <= MaxRemembered
-}
-
-// each calls f for each version, ordered by shard and ID.
-func (d *deliveredMap) each(f func(alert.Version)) {
-	for _, list := range d.shards.all {
-		for _, e := range list {
-			f(e.version())
-		}
-	}
+	return trial.count <= MaxRemembered
 }
 
 // share returns the shards for a snapshot. From then on, the map copies a slice before changing it.

@@ -16,14 +16,13 @@
 // differ from the others for good.
 //
 // Commands and snapshots are binary, because every alert waits for the log. A delivered version
-// takes about 19 bytes in the log and 20 in a snapshot. Both formats are canonical: each value has
-// exactly one encoding, and any other is rejected. Equal states therefore have equal bytes, and a
-// test can compare two nodes by their snapshots.
+// takes about 20 bytes. Equal states have equal bytes, so a test can compare two nodes by their
+// snapshots.
 //
-// A pipeline delivers alerts to one destination. Its delivered map holds the last version that was
-// sent of each alert. The map is keyed by the alert's whole ID, because a hash collision would lose
-// an alert. It has 256 shards, which are copied on write after a snapshot, so that a snapshot of
-// half a million entries does not delay a commit.
+// A pipeline delivers alerts to one destination. Its delivered map holds a ledger.Entry for each
+// alert. The map is keyed by the alert's whole ID, because a hash collision would lose an alert. It
+// has 256 shards, which are copied on write after a snapshot, so that a snapshot of half a million
+// entries does not delay a commit.
 //
 // A node that yields its epoch to a higher one hands over the data that only its copy holds. Merge
 // turns that data into ops that add to the winning side's state and remove nothing. Repeating any
@@ -35,17 +34,12 @@
 // request at once, so the state machine detects duplicates. It compares the ID, so that a proposal
 // with an unknown outcome may be repeated, and the Idempotency-Key.
 //
-// The stored format has grown in steps. The third format (snapshot version 4) adds Amend, which
-// records severities, and moves times back after SCOM's clock was set back. The fourth (version 5)
-// adds PasswordMark and Mute. The fifth (version 6) adds a mute's Object and AtEndMonitors.
-//
 // A backend without snapshots stores the state in parts. Apply returns the parts that changed,
 // ExportPart and EncodeDelta encode them, and Install and InstallDelta load them. A new kind of
 // part needs a row in partCodecs.
 //
-// Every release reads the data of all earlier releases. During an upgrade, the previous release
-// must also read this one's data, until all members are upgraded. A new feature therefore needs a
-// new kind of command (see CanApply), or a field at the end of a stored part that is omitted while
-// it is zero. A snapshot is written in the oldest format that can hold the state. testdata/frozen
+// Every release reads the data of all earlier releases (migrate.go), and writes only its own format.
+// An older release must stop at that format instead of misreading it. So a change needs a new kind
+// of command, a new version of the snapshot, or fields at the end of a stored part. testdata/frozen
 // has samples from released versions, and limits.go says which limits may change.
 package state

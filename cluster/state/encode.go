@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-
-	"scomconnector/poller/alert"
 )
 
 // commandVersion is the first byte of every command.
@@ -15,14 +13,14 @@ const commandVersion = 1
 // These numbers are stored in logs on disk. Never renumber or reuse them.
 const (
 	kindTermStart          opKind = 1
-	kindCommit             opKind = 2
+	kindOldCommit          opKind = 2
 	kindSetConfig          opKind = 3
 	kindSetManagementGroup opKind = 4
 	kindRewind             opKind = 5
 	kindUnpark             opKind = 6
 	kindSetPipelines       opKind = 7
 	kindSetMaintenance     opKind = 8
-	kindAdoptPipeline      opKind = 9
+	kindOldAdoptPipeline   opKind = 9
 	kindAdoptSettings      opKind = 10
 	kindAdoptNote          opKind = 11
 	kindAcceptMerging      opKind = 12 // an Accept with MergesEqual
@@ -30,24 +28,27 @@ const (
 	kindRetry              opKind = 14
 	kindDiscard            opKind = 15
 	kindAdoptOutbox        opKind = 16
-	kindCommitRewound      opKind = 17 // a Commit to a pipeline that was rewound before
+	kindOldCommitRewound   opKind = 17
 	kindBegin              opKind = 18
 	kindNoteLogon          opKind = 19
 	kindUncheckedLogon     opKind = 20 // a NoteLogon of LogonUnchecked
 	kindSend               opKind = 21
 	kindCancelSend         opKind = 22
-	kindRewindKeeping      opKind = 23 // a Rewind with KeepDelivered
-	kindAmend              opKind = 24
-	kindDowngrade          opKind = 25
+	kindOldRewindKeeping   opKind = 23
+	kindOldAmend           opKind = 24
+	kindOldDowngrade       opKind = 25
 	kindPasswordMark       opKind = 26
 	kindSetMute            opKind = 27
 	kindSetExtendedMute    opKind = 28 // a SetMute whose mute IsExtended
 	kindAccept             opKind = 29
+	kindCommit             opKind = 30
+	kindRewindKeeping      opKind = 31 // a Rewind with KeepDelivered
+	kindAdoptPipeline      opKind = 32
 )
 
 const (
 	// MaxKind is the highest kind of op that this release supports.
-	MaxKind = byte(kindAccept)
+	MaxKind = byte(kindAdoptPipeline)
 	// PreviousMaxKind is the MaxKind of the previous release. A node with a lower one is too old to
 	// be a member.
 	PreviousMaxKind = byte(kindSetExtendedMute)
@@ -77,18 +78,8 @@ func (AdoptOutbox) kind() opKind        { return kindAdoptOutbox }
 func (Begin) kind() opKind              { return kindBegin }
 func (Send) kind() opKind               { return kindSend }
 func (CancelSend) kind() opKind         { return kindCancelSend }
-func (Amend) kind() opKind              { return kindAmend }
-func (Downgrade) kind() opKind          { return kindDowngrade }
+func (Commit) kind() opKind             { return kindCommit }
 func (PasswordMark) kind() opKind       { return kindPasswordMark }
-
-// kind keeps the original kind for a pipeline that was never rewound, so that logs without rewind
-// counts stay readable.
-func (c Commit) kind() opKind {
-	if c.Rewinds > 0 {
-		return kindCommitRewound
-	}
-	return kindCommit
-}
 
 func (op Accept) kind() opKind {
 	if op.MergesEqual {
@@ -156,14 +147,4 @@ func appendPreviousNames(dst []byte, names map[string]string) []byte {
 
 func appendCommand(dst []byte, c Command) []byte {
 	return appendOp(appendToken(append(dst, commandVersion, byte(c.Op.kind())), c.Token), c.Op)
-}
-
-func appendVersions(dst []byte, vs []alert.Version) []byte {
-	dst = binary.AppendUvarint(dst, uint64(len(vs)))
-	var prev alert.Millis
-	for _, v := range vs {
-		dst = appendVersion(dst, v, prev)
-		prev = v.LastModified
-	}
-	return dst
 }

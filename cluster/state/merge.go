@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -13,7 +14,7 @@ import (
 )
 
 // Merge returns the ops with which node hands its state over to a cluster with a higher epoch. They
-// carry the settings, notes for operators, rejected logons, mutes, each pipeline's raised alarms
+// carry the settings, notes for operators, rejected logons, mutes, each pipeline's alarms, flags
 // and parked entries, and the pending and parked close requests. Each op fits into a command under
 // any token. The order is deterministic, and the ops that may be rejected for lack of space come
 // last.
@@ -38,8 +39,10 @@ func Merge(node string, yielded *State, at time.Time) []Op {
 	m.addMutes()
 	pipelineInfos := yielded.Pipelines()
 	for _, p := range pipelineInfos {
-		if len(p.Raised) > 0 {
-			m.add(AdoptPipeline{Node: node, Epoch: m.epoch, Pipeline: p.Name, Raised: p.Raised})
+		if len(p.OpenAlarms()) > 0 || !reflect.ValueOf(p.Flags).IsZero() {
+			m.add(AdoptPipeline{
+				Node: node, Epoch: m.epoch, Pipeline: p.Name, Raised: p.Raised, Unconfirmed: p.Unconfirmed, Flags: p.Flags,
+			})
 		}
 	}
 

@@ -99,17 +99,6 @@ func (ms *muteList) set(op SetMute) (Result, Parts) {
 	return Result{}, partsOf(parts...)
 }
 
-// format returns the oldest snapshot version that can hold the mutes.
-func (ms muteList) format() byte {
-	switch {
-	case slices.ContainsFunc(ms, Mute.IsExtended):
-		return withExtendedMutes
-	case len(ms) > 0:
-		return withMarksAndMutes
-	}
-	return withoutSendRequests
-}
-
 // addMutes hands over all mutes. It includes ended ones, because this side may have ended them
 // early.
 func (m *merger) addMutes() {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // Op is one change to the state.
@@ -41,19 +42,35 @@ type TermStart struct {
 // Commit records a pipeline's progress, and creates the pipeline if necessary. It mirrors
 // pipeline.Commit.
 type Commit struct {
-	Pipeline        string
-	Start           bool            // the first read is complete
-	Cursor          alert.Millis    // the new cursor; ignored if it is zero or before the current one
-	Floor           alert.Millis    // see poller.Position; used only with the first Start
-	Forget          alert.Millis    // closed versions last modified before this time may be dropped
-	Sent            []alert.Version // versions that the destination has accepted
-	Handled         []alert.Version // recorded like Sent, but not counted as accepted
-	Parked          []Parked
-	Raised, Cleared []string // kinds of alarms to add to and remove from PipelineInfo.Raised
+	Pipeline string
 	// Rewinds is PipelineInfo.Rewinds at the time when the proposer read its position. After
 	// another rewind the commit is rejected with ErrRewound, because it would skip the alerts that
 	// are to be sent again.
 	Rewinds uint64
+
+	Start         bool         // the first read is complete
+	Cursor        alert.Millis // the new cursor; ignored if it is zero or before the current one
+	Floor         alert.Millis // see pipeline.Position; used only with the first Start
+	EvaluatedUpTo alert.Millis // see pipeline.Position; ignored if it is before the current one
+	SetBack       alert.Millis // lowers the three times above to this time, unless it is zero
+
+	Sent      []ledger.Last // versions that the destination has accepted
+	Handled   []ledger.Last // recorded like Sent, but not counted as accepted
+	Baselines []ledger.BaselineUpdate
+	// Overwrites makes the versions replace even newer ones. Alerts without a version are then ignored.
+	Overwrites bool
+	Forget     alert.Millis // closed versions and baselines that expire before this time are dropped
+	Parked     []Parked
+
+	// Unconfirmed are the kinds of the alarms that are about to be raised or cleared. They stay
+	// unconfirmed until a Commit lists them as Raised or Cleared.
+	Raised, Cleared, Unconfirmed []string
+	Flags                        *ledger.FlagEdit // may be nil
+
+	// isOld is set for a command of an earlier release. Its versions keep the recorded severities,
+	// which only oldSeverities change.
+	isOld         bool
+	oldSeverities []oldSeverity
 }
 
 // Parked is an event or row that a pipeline has given up delivering. It is kept for an operator.
@@ -94,9 +111,13 @@ type Rewind struct {
 	To       alert.Millis
 	Author   string
 	At       time.Time
-	// KeepDelivered marks the delivered versions with alert.Version.AsResend instead of forgetting
-	// them, so that they are sent again and closed regardless of the Filter.
+	// KeepDelivered marks the delivered versions for a resend instead of forgetting them, so that
+	// they are sent again and closed regardless of the Filter. It also sets Flags.Replay.
 	KeepDelivered bool
+	// MinEndState is the lowest state that ends an alert at the destination, or zero for Closed.
+	MinEndState uint8
+
+	isOld bool // an earlier release set Flags.Replay with a separate command, or had no such flag
 }
 
 // Unpark removes parked entries that have been dealt with.
@@ -129,7 +150,7 @@ type SetMaintenance struct {
 	At                  time.Time
 }
 
-// AdoptPipeline adds a pipeline's parked entries and raised alarms from a node that yields its
+// AdoptPipeline adds a pipeline's parked entries, alarms and flags from a node that yields its
 // epoch. It creates the pipeline if necessary. Existing entries stay unchanged, so the op may be
 // repeated.
 type AdoptPipeline struct {
@@ -137,7 +158,9 @@ type AdoptPipeline struct {
 	Epoch    Epoch // the yielded epoch
 	Pipeline string
 	Parked   []Parked
-	Raised   []string // raised alarms, which this cluster must clear
+	Flags    ledger.Flags
+
+	Raised, Unconfirmed []string // alarms that this cluster must clear
 }
 
 // AdoptSettings adds the settings of a node that yields its epoch. It changes nothing if the text

@@ -71,7 +71,7 @@ func validatePasswordMark(m *PasswordMark) error {
 
 func (f *codec) passwordMark(x *PasswordMark) {
 	f.string(&x.Account)
-	f.secretHash(&x.SecretHash)
+	codeUnsigned(f, &x.SecretHash)
 	f.time(&x.At)
 	f.time(&x.WorkedAt)
 	f.time(&x.FailingSince)

@@ -2,10 +2,12 @@ package state
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // pipelines holds at most MaxPipelines pipelines, by name.
@@ -32,16 +34,18 @@ type pipeline struct {
 
 // position holds a pipeline's small fields, which a snapshot copies by value.
 type position struct {
-	started      bool // the first read is complete
-	cursor       alert.Millis
-	floor        alert.Millis
-	rewinds      uint64 // number of rewinds
-	accepted     uint64 // versions that the destination has ever accepted
-	parkedEver   uint64
-	raised       []string  // kinds of the raised alarms, sorted
-	removedAt    time.Time // zero while the settings define the pipeline
-	sendRequests sendRequestList
-	amended      bool // an Amend was applied since the last Downgrade; only then may entries have a severity
+	started       bool // the first read is complete
+	cursor        alert.Millis
+	floor         alert.Millis
+	evaluatedUpTo alert.Millis
+	rewinds       uint64 // number of rewinds
+	accepted      uint64 // versions that the destination has ever accepted
+	parkedEver    uint64
+	raised        []string // kinds of the raised alarms, sorted; never changed in place
+	unconfirmed   []string // likewise, of the alarms whose state at the destination is unknown
+	flags         ledger.Flags
+	removedAt     time.Time // zero while the settings define the pipeline
+	sendRequests  sendRequestList
 }
 
 // rewind lowers the cursor, so that all changes from op.To on are read and sent again. It also
@@ -56,15 +60,37 @@ func (ps pipelines) rewind(op Rewind) (Result, Parts) {
 		return reject(ErrNotFound)
 	}
 
-	p.cursor = min(p.cursor, op.To)
-	p.floor = min(p.floor, op.To)
-	if op.KeepDelivered {
-		p.delivered.markForResend(op.To)
-	} else {
-		p.delivered.rewind(op.To)
+	rejected := map[alert.Version]bool{}
+	for _, e := range p.parked {
+		rejected[e.Version] = true
+	}
+	p.delivered.updateAll(func(e ledger.Entry) ledger.Entry {
+		if e.Last.IsConfirmed() && e.Last.LastModified >= op.To {
+			e.Last = op.rewound(e.Last, rejected[e.Last.Version])
+		}
+		return e
+	})
+	p.setBack(op.To)
+	if op.KeepDelivered && !op.isOld {
+		p.flags.Replay = true
 	}
 	p.rewinds++
 	return Result{}, partsOf(Part{Kind: PartPipeline, Pipeline: op.Pipeline}, Part{Kind: PartBase, Pipeline: op.Pipeline})
+}
+
+// rewound returns what the rewind leaves of a version from its period.
+func (op Rewind) rewound(last ledger.Last, isParked bool) ledger.Last {
+	hasEnded := op.MinEndState != 0 && last.State >= op.MinEndState && !isParked
+	switch {
+	case !op.KeepDelivered:
+		return ledger.Last{}
+	case hasEnded, last.IsClosed():
+		// An ended alert must not count as open, or it would bypass the Filter if it is reopened.
+		last.State = alert.StateClosed
+		last.Delivery = ledger.Resend
+		return last
+	}
+	return last.InDoubt(last.Version)
 }
 
 // unpark removes the listed entries. It fails only if none of them is parked.
@@ -154,7 +180,7 @@ func (p *pipeline) isBlank() bool {
 	return unread && p.accepted == 0 && p.delivered.count == 0
 }
 
-// absorb copies the parked entries, raised alarms and send requests of a blank pipeline into p. If
+// absorb copies the parked entries, alarms, flags and send requests of a blank pipeline into p. If
 // the entries or alarms do not fit, it changes nothing and returns false.
 func (p *pipeline) absorb(blank *pipeline) bool {
 	var fresh []Parked
@@ -163,21 +189,29 @@ func (p *pipeline) absorb(blank *pipeline) bool {
 			fresh = append(fresh, *e)
 		}
 	}
-	kinds := updateRaised(p.raised, blank.raised, nil)
-	if p.checkParked(fresh) != nil || len(kinds) > maxAlarmKinds {
+	merged, fits := p.withAlarmsAndFlags(blank.raised, blank.unconfirmed, blank.flags)
+	if p.checkParked(fresh) != nil || !fits {
 		return false
 	}
 
+	p.position = merged
 	parkedEver := p.parkedEver + blank.parkedEver
 	for i := range fresh {
 		p.park(&fresh[i])
 	}
 	p.parkedEver = parkedEver
-	p.raised = kinds
 	for _, request := range blank.sendRequests {
 		p.sendRequests.put(request)
 	}
 	return true
+}
+
+// withAlarmsAndFlags adds those of another copy of the pipeline, and reports whether they fit.
+func (p position) withAlarmsAndFlags(raised, unconfirmed []string, flags ledger.Flags) (_ position, fits bool) {
+	p.raised = ledger.Union(p.raised, raised)
+	p.unconfirmed = ledger.Union(p.unconfirmed, unconfirmed)
+	p.flags = p.flags.Merge(flags)
+	return p, len(ledger.Union(p.raised, p.unconfirmed)) <= maxAlarmKinds
 }
 
 // parts returns all parts of the pipeline.
@@ -204,20 +238,20 @@ func (ps pipelines) adopt(op *AdoptPipeline) (Result, Parts) {
 		p = newPipeline()
 	}
 
-	kinds := updateRaised(p.raised, op.Raised, nil)
-	if len(kinds) > maxAlarmKinds {
+	merged, fits := p.withAlarmsAndFlags(op.Raised, op.Unconfirmed, op.Flags)
+	if !fits {
 		return reject(ErrFull)
 	}
 	fresh := p.notYetParked(op.Parked)
 	if err := p.checkParked(fresh); err != nil {
 		return reject(err)
 	}
-	if known && len(fresh) == 0 && len(kinds) == len(p.raised) {
+	if known && len(fresh) == 0 && reflect.DeepEqual(merged, p.position) {
 		return Result{}, nil
 	}
 
 	ps[op.Pipeline] = p
-	p.raised = kinds
+	p.position = merged
 	parts := []Part{{Kind: PartPipeline, Pipeline: op.Pipeline}}
 	for i := range fresh {
 		p.park(&fresh[i])

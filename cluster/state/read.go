@@ -2,11 +2,13 @@ package state
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // LeaderChange records the start of a term.
@@ -26,18 +28,24 @@ type Totals struct {
 
 // PipelineInfo summarises the state of one pipeline.
 type PipelineInfo struct {
-	Name       string
-	Started    bool // the first read is complete
-	Cursor     alert.Millis
-	Floor      alert.Millis
-	Rewinds    uint64 // number of rewinds; see Commit.Rewinds
-	Accepted   uint64 // versions that the destination has ever accepted
-	ParkedEver uint64
-	ParkedNow  int
-	Remembered int       // entries in the delivered map
-	Raised     []string  // kinds of the raised alarms, sorted
-	RemovedAt  time.Time // zero while the settings define the pipeline
+	Name          string
+	Started       bool // the first read is complete
+	Cursor        alert.Millis
+	Floor         alert.Millis
+	EvaluatedUpTo alert.Millis // see pipeline.Position
+	Rewinds       uint64       // number of rewinds; see Commit.Rewinds
+	Accepted      uint64       // versions that the destination has ever accepted
+	ParkedEver    uint64
+	ParkedNow     int
+	Remembered    int          // entries in the delivered map
+	Raised        []string     // kinds of the raised alarms, sorted; read only
+	Unconfirmed   []string     // likewise, of the alarms whose raise or clear may not have arrived
+	Flags         ledger.Flags // its lists are read only
+	RemovedAt     time.Time    // zero while the settings define the pipeline
 }
+
+// OpenAlarms returns the kinds of the alarms that may be open at the destination.
+func (p PipelineInfo) OpenAlarms() []string { return ledger.Union(p.Raised, p.Unconfirmed) }
 
 // ActivePipelines lists the pipelines that are not removed.
 func (s *State) ActivePipelines() []PipelineInfo {
@@ -101,12 +109,9 @@ func (s *State) Pipeline(name string) (info PipelineInfo, ok bool) {
 }
 
 // CountDeliveredSince counts the open alerts whose delivered version was last modified at or after
-// to. A Rewind to that time sends them again. It scans the whole delivered map. Closed entries are
-// left out, because pipelines also store baselines and other marks in that form.
+// to. A Rewind to that time sends them again. It scans the whole delivered map.
 func (s *State) CountDeliveredSince(pipeline string, to alert.Millis) int {
-	return s.CountDelivered(pipeline, func(v alert.Version) bool {
-		return v.LastModified >= to && v.State != alert.StateClosed
-	})
+	return s.CountOpen(pipeline, func(last ledger.Last) bool { return last.IsConfirmed() && last.LastModified >= to })
 }
 
 // SettingsChangedOrRewound returns a channel that is closed when the settings change, a pipeline is
@@ -121,42 +126,41 @@ func (p *pipeline) info(name string) PipelineInfo {
 	return PipelineInfo{
 		Name: name, Started: p.started, Cursor: p.cursor, Floor: p.floor, Rewinds: p.rewinds,
 		Accepted: p.accepted, ParkedEver: p.parkedEver, ParkedNow: len(p.parked),
-		Remembered: p.delivered.count, Raised: slices.Clone(p.raised), RemovedAt: p.removedAt,
+		Remembered: p.delivered.count, Raised: p.raised, Unconfirmed: p.unconfirmed, Flags: p.flags, RemovedAt: p.removedAt,
+		EvaluatedUpTo: max(p.evaluatedUpTo, p.delivered.get(oldEvaluatedUpToID).Last.LastModified),
 	}
 }
 
-// Sent returns the alert's entry in the pipeline's delivered map. That is the newest delivered
-// version, or a mark such as those of alert.Version.AsResend and AsAttempt.
-func (s *State) Sent(pipeline string, id alert.ID) (alert.Version, bool) {
+// Entry returns the alert's entry in the pipeline's delivered map, or the zero value.
+func (s *State) Entry(pipeline string, id alert.ID) ledger.Entry {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.pipelines.get(pipeline).delivered.get(id)
+	return s.pipelines.get(pipeline).withOldFacts(id)
 }
 
-// OpenAlerts lists the versions in the pipeline's delivered map that are not closed, in no
-// particular order.
-func (s *State) OpenAlerts(pipeline string) []alert.Version {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	var out []alert.Version
-	s.pipelines.get(pipeline).delivered.each(func(v alert.Version) {
-		if v.State != alert.StateClosed {
-			out = append(out, v)
+// OpenAlerts yields the versions in the pipeline's delivered map that are not closed, in no
+// particular order. The loop runs under the lock, and must not use the State.
+func (s *State) OpenAlerts(pipeline string) iter.Seq[ledger.Last] {
+	return func(yield func(ledger.Last) bool) {
+		s.mu.RLock()
+		defer s.mu.RUnlock()
+		for _, list := range s.pipelines.get(pipeline).delivered.shards.all {
+			for _, packed := range list {
+				if last := packed.unpack().Last; last.MayBeOpen() && !yield(last) {
+					return
+				}
+			}
 		}
-	})
-	return out
+	}
 }
 
-// CountDelivered counts the versions in the pipeline's delivered map that meet the condition.
-// condition runs under the lock, and must not use the State.
-func (s *State) CountDelivered(pipeline string, condition func(alert.Version) bool) (n int) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	s.pipelines.get(pipeline).delivered.each(func(v alert.Version) {
-		if condition(v) {
+// CountOpen counts the OpenAlerts that meet the condition.
+func (s *State) CountOpen(pipeline string, condition func(ledger.Last) bool) (n int) {
+	for last := range s.OpenAlerts(pipeline) {
+		if condition(last) {
 			n++
 		}
-	})
+	}
 	return n
 }
 
@@ -165,13 +169,6 @@ func (s *State) RemainingCapacity(pipeline string) int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return MaxRemembered - s.pipelines.get(pipeline).delivered.count
-}
-
-// IsRaised reports whether the pipeline has raised the alarm of this kind, and not cleared it.
-func (s *State) IsRaised(pipeline, kind string) bool {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return slices.Contains(s.pipelines.get(pipeline).raised, kind)
 }
 
 // HasParked reports whether the pipeline has a parked entry with this key.

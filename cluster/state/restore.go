@@ -9,8 +9,6 @@ import (
 	"hash/crc32"
 	"io"
 	"slices"
-
-	"scomconnector/poller/alert"
 )
 
 var (
@@ -80,16 +78,12 @@ func (in *recordReader) readState() (contents, error) {
 	if err := cmp.Or(errs[:]...); err != nil {
 		return d, err
 	}
-	if d.mutes.format() > max(in.version, withoutSendRequests) {
-		return d, errRecord
-	}
 
 	if err := in.readOutbox(&d.outbox, &counts); err != nil {
 		return d, err
 	}
 
 	lastName := ""
-	neededVersion := max(d.passwordMarks.format(), d.mutes.format())
 	for i := range counts.pipelines {
 		name, p, err := in.readPipeline()
 		if err != nil {
@@ -100,11 +94,6 @@ func (in *recordReader) readState() (contents, error) {
 		}
 		d.pipelines[name] = p
 		lastName = name
-		neededVersion = max(neededVersion, p.format())
-	}
-
-	if in.version > neededVersion {
-		return d, errRecord
 	}
 	return d, nil
 }
@@ -140,11 +129,12 @@ func readRecords[T any](
 
 func (in *recordReader) readPipeline() (name string, p *pipeline, err error) {
 	p = newPipeline()
-	var versionCount, parkedCount int
+	var entryCount, parkedCount int
+	var format byte
 	err = in.decodeRecord(recordPipeline, func(f *codec) {
 		f.string(&name)
-		f.position(&p.position, in.version)
-		f.size(&versionCount, &parkedCount)
+		format = f.position(&p.position, in.version)
+		f.size(&entryCount, &parkedCount)
 		f.sendRequests(&p.sendRequests, in.version)
 	})
 	if err != nil {
@@ -156,7 +146,7 @@ func (in *recordReader) readPipeline() (name string, p *pipeline, err error) {
 		}
 	}
 
-	if err := in.readVersions(&p.delivered, versionCount, p.amended); err != nil {
+	if err := in.readEntries(&p.delivered, entryCount, format); err != nil {
 		return "", nil, err
 	}
 	entries, err := readRecords(in, recordParked, parkedCount, (*codec).parked, func(a, b *Parked) bool {
@@ -169,36 +159,19 @@ func (in *recordReader) readPipeline() (name string, p *pipeline, err error) {
 	return name, p, err
 }
 
-// readVersions reads n versions into d. hasSeverities means that a severity follows each version.
-func (in *recordReader) readVersions(d *deliveredMap, n int, hasSeverities bool) error {
-	lastShard := -1
-	var lastID alert.ID
+// readEntries reads the n entries of a pipeline of the given format into d.
+func (in *recordReader) readEntries(d *deliveredMap, n int, format byte) error {
 	for d.count < n {
-		r, err := in.readRecord(recordVersions)
+		err := in.decodeRecord(recordVersions, func(f *codec) {
+			c := Commit{Forget: minMillis}
+			if format == pipelineWithEntries {
+				f.mapChanges(&c)
+			} else {
+				c.Handled = f.in.oldSnapshotVersions(min(oldVersionsPerRecord, n-d.count), format == pipelineWithSeverities)
+			}
+			d.record(&c)
+		})
 		if err != nil {
-			return err
-		}
-		var prev alert.Millis
-		for range min(versionsPerRecord, n-d.count) {
-			v := r.version(prev)
-			shard := shardOf(v.ID)
-			unsortedInShard := int(shard) == lastShard && compareIDs(v.ID, lastID) <= 0
-			if int(shard) < lastShard || unsortedInShard {
-				r.fail(errOrder)
-			}
-			if r.err != nil {
-				return r.err
-			}
-
-			d.put(v)
-			if hasSeverities {
-				d.amend(nil, []alert.SeverityUpdate{{ID: v.ID, Severity: r.severity()}})
-			}
-			lastShard = int(shard)
-			lastID = v.ID
-			prev = v.LastModified
-		}
-		if err := r.finish(); err != nil {
 			return err
 		}
 	}

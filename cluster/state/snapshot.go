@@ -6,26 +6,21 @@ import (
 	"io"
 	"maps"
 	"slices"
-
-	"scomconnector/poller/alert"
 )
 
 // A snapshot is a header followed by records, each with a length, a kind and a body. An earlier
-// record holds the length of each list, and delivered versions are grouped 1,024 to a record. A
-// state therefore has exactly one encoding, and Restore holds only one record in memory. The last
-// record is the checksum of all preceding bytes.
+// record holds the length of each list, and each shard of a delivered map is one record. So Restore
+// holds only one record in memory. The last record is the checksum of all preceding bytes.
 const (
-	snapshotMagic = "scomconnector state\n"
-	// snapshotVersion is the newest format version. A snapshot is written in the oldest version
-	// from 2 on that can hold the state; see doc.go. Version 1 had no rewind counts, no
-	// SeenModified and no logon blocks.
-	snapshotVersion     = withExtendedMutes
-	withExtendedMutes   = 6
-	withMarksAndMutes   = 5
-	withAmendments      = 4 // in an amended pipeline, a severity follows each version
-	withSendRequests    = 3
-	withoutSendRequests = 2
-	versionsPerRecord   = 1024
+	snapshotMagic   = "scomconnector state\n"
+	snapshotVersion = 7
+
+	// Earlier versions are only read. Version 1 had no rewind counts, no SeenModified and no logon
+	// blocks. Version 5 added the mutes.
+	withoutSendRequests  = 2
+	withSendRequests     = 3
+	withAmendments       = 4
+	oldVersionsPerRecord = 1024
 )
 
 // The kinds of records, in the order in which they appear.
@@ -58,10 +53,10 @@ type Snapshot struct {
 
 type pipelineSnapshot struct {
 	position
-	name         string
-	versionCount int
-	shards       *shards
-	parked       []*Parked
+	name       string
+	entryCount int
+	shards     *shards
+	parked     []*Parked
 }
 
 // Snapshot captures the current state. It shares the delivered maps, which are copied on write. It
@@ -90,8 +85,7 @@ func (s *State) Snapshot() *Snapshot {
 }
 
 func (p *pipeline) snapshot(name string) pipelineSnapshot {
-	s := pipelineSnapshot{position: p.position, name: name, versionCount: p.delivered.count, shards: p.delivered.share()}
-	s.raised = slices.Clone(p.raised)
+	s := pipelineSnapshot{position: p.position, name: name, entryCount: p.delivered.count, shards: p.delivered.share()}
 	s.parked = slices.SortedFunc(maps.Values(p.parked), func(a, b *Parked) int { return compareIDs(a.Key, b.Key) })
 	return s
 }
@@ -113,8 +107,7 @@ func (f *codec) counts(x *recordCounts, version byte) {
 // WriteTo writes the snapshot. Two states that have applied the same commands write the same bytes.
 func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	out := &recordWriter{dst: w}
-	version := s.version()
-	out.write(append([]byte(snapshotMagic), version))
+	out.write(append([]byte(snapshotMagic), snapshotVersion))
 
 	f := codec{out: out.body()}
 	f.meta(&s.contents)
@@ -130,7 +123,7 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 		parkedRequests: len(s.outbox.parked),
 		completed:      len(s.outbox.completed),
 		pipelines:      len(s.pipelines),
-	}, version)
+	}, snapshotVersion)
 	out.writeRecord(recordMeta, f.out)
 
 	writeRecords(out, recordLeaderChange, s.leaderChanges, (*codec).leaderChange)
@@ -142,78 +135,28 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	writeRecords(out, recordMute, s.mutes, (*codec).storedMute)
 	s.outbox.write(out)
 	for i := range s.pipelines {
-		s.pipelines[i].write(out, version)
+		s.pipelines[i].write(out)
 	}
 
 	out.writeRecord(recordChecksum, binary.BigEndian.AppendUint32(out.body(), out.checksum))
 	return out.written, out.err
 }
 
-// version returns the oldest format version that can hold the snapshot.
-func (s *Snapshot) version() byte {
-	version := max(s.passwordMarks.format(), s.mutes.format())
-	for i := range s.pipelines {
-		version = max(version, s.pipelines[i].format())
-	}
-	return version
-}
-
-// format returns the oldest snapshot version that can hold p.
-func (p *position) format() byte {
-	switch {
-	case p.amended:
-		return withAmendments
-	case len(p.sendRequests) > 0:
-		return withSendRequests
-	}
-	return withoutSendRequests
-}
-
-// format returns the oldest snapshot version that can hold the marks.
-func (ms passwordMarks) format() byte {
-	if len(ms) > 0 {
-		return withMarksAndMutes
-	}
-	return withoutSendRequests
-}
-
-func (p *pipelineSnapshot) write(out *recordWriter, version byte) {
+func (p *pipelineSnapshot) write(out *recordWriter) {
 	f := codec{out: out.body()}
 	parkedCount := len(p.parked)
 	f.string(&p.name)
-	f.position(&p.position, version)
-	f.size(&p.versionCount, &parkedCount)
-	f.sendRequests(&p.sendRequests, version)
+	f.position(&p.position, snapshotVersion)
+	f.size(&p.entryCount, &parkedCount)
+	f.sendRequests(&p.sendRequests, snapshotVersion)
 	out.writeRecord(recordPipeline, f.out)
-	p.writeVersions(out)
-	for _, e := range p.parked {
-		out.writeRecord(recordParked, appendEncoded(out.body(), e, (*codec).parked))
-	}
-}
-
-func (p *pipelineSnapshot) writeVersions(out *recordWriter) {
-	body := out.body()
-	inRecord := 0
-	var prev alert.Millis
-	for _, list := range p.shards.all {
-		for _, e := range list {
-			v := e.version()
-			body = appendVersion(body, v, prev)
-			if p.amended {
-				body = appendByte(body, e.severity())
-			}
-			prev = v.LastModified
-			inRecord++
-			if inRecord == versionsPerRecord {
-				out.writeRecord(recordVersions, body)
-				body = out.body()
-				inRecord = 0
-				prev = 0
-			}
+	for shard := range ShardCount {
+		if body := p.shards.appendShard(out.body(), uint8(shard)); body != nil {
+			out.writeRecord(recordVersions, body)
 		}
 	}
-	if inRecord > 0 {
-		out.writeRecord(recordVersions, body)
+	for _, e := range p.parked {
+		out.writeRecord(recordParked, appendEncoded(out.body(), e, (*codec).parked))
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 )
 
@@ -17,7 +16,7 @@ var ErrTooLarge = errors.New("too large for a command")
 // SplitCommit splits c into pieces that each fit into a command under token. Propose them in order,
 // each after the previous one was accepted. The error is ErrTooLarge, or an error of Encode.
 //
-// Only the last piece carries Cursor, Start, Forget, Floor and the alarms, so that a crash between
+// Only the last piece carries the position, Forget, the alarms and the flags, so that a crash between
 // two pieces cannot leave the cursor past an unrecorded version. Parked entries come first, so that
 // no version has been recorded if they are rejected for lack of space.
 //
@@ -27,85 +26,68 @@ func SplitCommit(token Token, c Commit) ([]Commit, error) {
 	tail := c
 	tail.Sent = nil
 	tail.Handled = nil
+	tail.Baselines = nil
 	tail.Parked = nil
 	head, err := encodeTo(nil, Command{Token: token, Op: tail})
 	if err != nil {
 		return nil, fmt.Errorf("split commit: %w", err)
 	}
 
-	if len(c.Parked) == 0 &&
-		len(head)+2*binary.MaxVarintLen16+maxVersionBytes*(len(c.Sent)+len(c.Handled)) <= MaxCommandBytes {
+	// No piece's fixed fields are longer than the last piece's. Each of its four lists adds a length
+	// of up to three bytes.
+	capacity := MaxCommandBytes - len(head) - 4*binary.MaxVarintLen16
+	s := splitter{blank: Commit{Pipeline: c.Pipeline, Rewinds: c.Rewinds, Overwrites: c.Overwrites}, capacity: capacity}
+	if len(c.Parked) == 0 && maxEntryBytes*(len(c.Sent)+len(c.Handled)+len(c.Baselines)) <= capacity {
 		return []Commit{c}, nil // the usual case
 	}
 
-	// No piece's fixed fields are longer than the last piece's. Each of its three lists adds a
-	// length of up to three bytes.
-	capacity := MaxCommandBytes - len(head) - 3*binary.MaxVarintLen16
-	s := splitter{pipeline: c.Pipeline, rewinds: c.Rewinds, capacity: capacity, remaining: capacity}
-	for i := range c.Parked {
-		if err := s.addParked(&c.Parked[i]); err != nil {
-			return nil, fmt.Errorf("split commit: %w", err)
+	for _, e := range c.Parked {
+		size := len(appendEncoded(nil, &e, (*codec).parked))
+		if size > capacity {
+			return nil, fmt.Errorf("split commit: parked alert %s has %d bytes, more than the %d there is room for: %w",
+				e.Version.ID, size, capacity, ErrTooLarge)
 		}
+		piece := s.pieceWithRoomFor(size)
+		piece.Parked = append(piece.Parked, e)
 	}
-	for _, v := range c.Sent {
-		s.addVersion(&s.piece.Sent, v)
+	for _, last := range c.Sent {
+		piece := s.pieceWithRoomFor(maxEntryBytes)
+		piece.Sent = append(piece.Sent, last)
 	}
-	s.prevModified = 0
-	for _, v := range c.Handled {
-		s.addVersion(&s.piece.Handled, v)
+	for _, last := range c.Handled {
+		piece := s.pieceWithRoomFor(maxEntryBytes)
+		piece.Handled = append(piece.Handled, last)
+	}
+	for _, b := range c.Baselines {
+		piece := s.pieceWithRoomFor(maxEntryBytes)
+		piece.Baselines = append(piece.Baselines, b)
 	}
 
-	tail.Parked = s.piece.Parked
-	tail.Sent = s.piece.Sent
-	tail.Handled = s.piece.Handled
-	return append(s.finished, tail), nil
+	final := &s.pieces[len(s.pieces)-1]
+	tail.Parked = final.Parked
+	tail.Sent = final.Sent
+	tail.Handled = final.Handled
+	tail.Baselines = final.Baselines
+	*final = tail
+	return s.pieces, nil
 }
 
 // splitter distributes the lists of a Commit over pieces.
 type splitter struct {
-	pipeline     string
-	rewinds      uint64
-	capacity     int          // bytes for the lists of one piece
-	remaining    int          // bytes still free in piece
-	piece        Commit       // the piece being filled
-	prevModified alert.Millis // time of the previous version, to which the next one is delta-encoded
-	finished     []Commit
-	scratch      []byte
+	blank     Commit // the fields that every piece has
+	capacity  int    // bytes for the lists of one piece
+	remaining int    // bytes still free in the last piece
+	pieces    []Commit
 }
 
-func (s *splitter) addParked(p *Parked) error {
-	s.scratch = appendEncoded(s.scratch[:0], p, (*codec).parked)
-	if len(s.scratch) > s.capacity {
-		return fmt.Errorf("parked alert %s has %d bytes, more than the %d there is room for: %w",
-			p.Version.ID, len(s.scratch), s.capacity, ErrTooLarge)
+// pieceWithRoomFor reserves so many bytes in the last piece or in a new one, and returns that piece.
+func (s *splitter) pieceWithRoomFor(size int) *Commit {
+	if size > s.remaining {
+		s.pieces = append(s.pieces, s.blank)
+		s.remaining = s.capacity
 	}
-	if len(s.scratch) > s.remaining {
-		s.startNextPiece()
-	}
-	s.piece.Parked = append(s.piece.Parked, *p)
-	s.remaining -= len(s.scratch)
-	return nil
-}
-
-// addVersion adds v to list, which is a field of s.piece.
-func (s *splitter) addVersion(list *[]alert.Version, v alert.Version) {
-	s.scratch = appendVersion(s.scratch[:0], v, s.prevModified)
-	if len(s.scratch) > s.remaining {
-		s.startNextPiece()
-		s.scratch = appendVersion(s.scratch[:0], v, s.prevModified)
-	}
-	*list = append(*list, v)
-	s.remaining -= len(s.scratch)
-	s.prevModified = v.LastModified
-}
-
-func (s *splitter) startNextPiece() {
-	s.piece.Pipeline = s.pipeline
-	s.piece.Rewinds = s.rewinds
-	s.finished = append(s.finished, s.piece)
-	s.piece = Commit{}
-	s.remaining = s.capacity
-	s.prevModified = 0
+	s.remaining -= size
+	return &s.pieces[len(s.pieces)-1]
 }
 
 // SplitSettle splits s into independent pieces that each fit into a command under any token. It

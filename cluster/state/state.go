@@ -75,10 +75,8 @@ func (s *State) apply(raftTerm uint64, c Command) (Result, Parts) {
 	switch op := c.Op.(type) {
 	case Commit:
 		return s.pipelines.commit(&op)
-	case Amend:
-		return s.pipelines.amend(&op)
-	case Downgrade:
-		return s.downgrade()
+	case obsolete:
+		return Result{}, nil
 	case SetConfig:
 		return s.notifyIfSettingsChanged(s.configs.set(op))
 	case SetManagementGroup:

@@ -288,7 +288,7 @@ func encodePipeline(s *State, part Part, b []byte) ([]byte, bool) {
 		return nil, false
 	}
 	f := codec{out: b}
-	f.position(&p.position, p.format())
+	f.position(&p.position, snapshotVersion)
 	return f.out, true
 }
 
@@ -298,12 +298,7 @@ func putPipeline(s *State, part Part, _ uint64, r *reader) error {
 		p = newPipeline()
 	}
 	oldRewinds := p.rewinds
-	(&codec{in: r}).position(&p.position, withSendRequests)
-	p.amended = len(r.unread) > 0 && r.unread[0] == 1 // the field is left out while it is false
-	if p.amended {
-		r.byte()
-	}
-
+	(&codec{in: r}).position(&p.position, snapshotVersion)
 	if p.rewinds != oldRewinds {
 		s.notifyRewound()
 	}

@@ -1,59 +1,57 @@
 package state
 
 import (
-	"encoding/binary"
+	"cmp"
 	"fmt"
-	"slices"
 
-	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // ShardCount is the number of shards in which a delivered map is stored.
 const ShardCount = 256
 
-// EncodeDelta encodes the changes that a Commit or Amend makes to the delivered map. Deltas may be
-// replayed in order over a base that already includes them: each alert ends with its last version,
-// and forgotten versions are forgotten again.
+// A delta and a shard begin with the empty lists of the format of 0.7.0. That release takes what
+// follows them for the data of a newer release, and stops instead of misreading it.
+const (
+	deltaPrefix = "\x00\x00\x00\x00\x00"
+	shardPrefix = "\x00\x00\x00"
+)
+
+// EncodeDelta encodes the changes that a Commit makes to the delivered map. Deltas may be replayed in
+// order over a base that already includes them: each alert ends with its last version, and forgotten
+// versions are forgotten again.
 func EncodeDelta(op Op) []byte {
 	c, _ := op.(Commit)
-	b := appendVersions(appendVersions(appendMillis(nil, c.Forget), c.Sent), c.Handled)
-	if a, ok := op.(Amend); ok {
-		return appendEncoded(b, &a, (*codec).amendments)
-	}
-	return b
+	return appendEncoded([]byte(deltaPrefix), &c, (*codec).mapChanges)
 }
 
-// amendments reads the fields of an Amend that may follow the versions in a delta or a shard.
-func (r *reader) amendments() (a Amend) {
-	if len(r.unread) > 0 {
-		(&codec{in: r}).amendments(&a)
-	}
-	return a
-}
-
-// InstallDelta applies the result of EncodeDelta to the pipeline's delivered map. It does not
-// update the totals, which belong to PartPipeline.
+// InstallDelta applies the result of EncodeDelta to the pipeline's delivered map, and creates the
+// pipeline if necessary. It does not update the totals, which belong to PartPipeline.
 func (s *State) InstallDelta(pipeline string, content []byte) error {
-	r := &reader{unread: content}
-	forget := r.millis()
-	versions := slices.Concat(r.versions(), r.versions())
-	amended := r.amendments()
-	if err := r.finishPart(); err != nil {
-		return fmt.Errorf("what was delivered to %s: %w", pipeline, err)
-	}
-
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p := s.pipelines[pipeline]
-	if p == nil {
-		p = newPipeline()
-		s.pipelines[pipeline] = p
+	f := &codec{in: &reader{unread: content}}
+	p := cmp.Or(s.pipelines[pipeline], newPipeline())
+	if err := p.delivered.install(f, f.oldMapChanges(f.in.millis(), 2)); err != nil {
+		return fmt.Errorf("what was delivered to %s: %w", pipeline, err)
 	}
-	for _, v := range versions {
-		p.delivered.put(v)
+	s.pipelines[pipeline] = p
+	return nil
+}
+
+// install records the changes in the old format that were read from f, and those that follow them.
+// After an error it has changed nothing.
+func (d *deliveredMap) install(f *codec, changes []Commit) error {
+	if len(f.in.unread) > 0 {
+		changes = make([]Commit, 1)
+		f.mapChanges(&changes[0])
 	}
-	p.delivered.forget(forget)
-	p.delivered.amend(amended.Replaced, amended.Severities)
+	if err := f.in.finishPart(); err != nil {
+		return err
+	}
+	for i := range changes {
+		d.record(&changes[i])
+	}
 	return nil
 }
 
@@ -62,57 +60,41 @@ func (s *State) InstallDelta(pipeline string, content []byte) error {
 func (s *State) EncodeShard(pipeline string, shard uint8) []byte {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	p := s.pipelines[pipeline]
-	if p == nil || p.delivered.shards[shard] == nil {
-		return nil
-	}
-	lists := p.delivered.shards[shard]
-	n := 0
-	for _, list := range lists {
-		n += len(list)
-	}
-	if n == 0 {
-		return nil
-	}
+	return s.pipelines.get(pipeline).delivered.shards.appendShard([]byte(shardPrefix), shard)
+}
 
-	b := binary.AppendUvarint(make([]byte, 0, 8+20*n), uint64(n))
-	var prev alert.Millis
-	var severities Amend
-	for _, list := range lists {
-		for _, e := range list {
-			v := e.version()
-			b = appendVersion(b, v, prev)
-			prev = v.LastModified
-			if e.severity() != alert.SeverityUnknown {
-				severities.Severities = append(severities.Severities, alert.SeverityUpdate{ID: e.id, Severity: e.severity()})
+// appendShard appends the entries of a shard to dst. It returns nil if there are none.
+func (a *shards) appendShard(dst []byte, shard uint8) []byte {
+	c := Commit{Forget: minMillis}
+	for i := range slicesPerShard {
+		for _, packed := range a.slice(int(shard)*slicesPerShard + i) {
+			e := packed.unpack()
+			if e.Last.Exists() {
+				c.Handled = append(c.Handled, e.Last)
+			}
+			if e.Baseline.Kind != ledger.NoBaseline {
+				c.Baselines = append(c.Baselines, ledger.BaselineUpdate{ID: packed.id, Baseline: e.Baseline})
 			}
 		}
 	}
-	if len(severities.Severities) > 0 {
-		return appendEncoded(b, &severities, (*codec).amendments)
+	if len(c.Handled)+len(c.Baselines) == 0 {
+		return nil
 	}
-	return b
+	return appendEncoded(dst, &c, (*codec).mapChanges)
 }
 
 // InstallShard adds the result of EncodeShard to the pipeline's delivered map.
 func (s *State) InstallShard(pipeline string, content []byte) error {
-	r := &reader{unread: content}
-	list := r.versions()
-	amended := r.amendments()
-	if err := r.finishPart(); err != nil {
-		return fmt.Errorf("what was delivered to %s: %w", pipeline, err)
-	}
-
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p := s.pipelines[pipeline]
-	if p == nil {
-		return fmt.Errorf("what was delivered to %s: %w", pipeline, errRecord)
+	err := errRecord
+	if p := s.pipelines[pipeline]; p != nil {
+		f := &codec{in: &reader{unread: content}}
+		err = p.delivered.install(f, f.oldMapChanges(minMillis, 1))
 	}
-	for _, v := range list {
-		p.delivered.put(v)
+	if err != nil {
+		return fmt.Errorf("what was delivered to %s: %w", pipeline, err)
 	}
-	p.delivered.amend(nil, amended.Severities)
 	return nil
 }
 

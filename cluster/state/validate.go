@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // validate checks a command against the limits for proposals. Only encoding calls it; see Decode
@@ -20,14 +21,10 @@ func validate(c Command) error {
 			checkOptionalName("cause", op.Cause), checkTime(op.At))
 	case Commit:
 		return validateCommit(&op)
-	case Amend:
-		return validateAmend(&op)
 	case PasswordMark:
 		return validatePasswordMark(&op)
 	case SetMute:
 		return validateMute(&op)
-	case Downgrade:
-		return nil
 	case SetConfig:
 		return errors.Join(checkConfigText(op.Text), checkTime(op.At))
 	case SetManagementGroup:
@@ -46,7 +43,7 @@ func validate(c Command) error {
 		return validateMaintenance(&op)
 	case AdoptPipeline:
 		return errors.Join(checkYieldingNode(op.Node, op.Epoch), checkName("pipeline", op.Pipeline),
-			checkAlarmKinds(op.Raised), checkParkedTimes(op.Parked))
+			checkAlarmKinds(op.Raised), checkAlarmKinds(op.Unconfirmed), checkParkedTimes(op.Parked))
 	case AdoptSettings:
 		if len(op.KnownVersions) > MaxConfigVersions {
 			return fmt.Errorf("%d known versions of the settings are more than the %d that are kept",
@@ -66,20 +63,23 @@ func validate(c Command) error {
 
 func validateCommit(c *Commit) error {
 	err := errors.Join(checkName("pipeline", c.Pipeline), checkMillis("cursor", c.Cursor),
-		checkMillis("floor", c.Floor), checkMillis("forget", c.Forget))
+		checkMillis("floor", c.Floor), checkMillis("forget", c.Forget), checkMillis("set back", c.SetBack),
+		checkMillis("evaluated", c.EvaluatedUpTo),
+		checkAlarmKinds(c.Raised), checkAlarmKinds(c.Cleared), checkAlarmKinds(c.Unconfirmed))
 	if err != nil {
 		return err
 	}
-	for _, list := range [][]string{c.Raised, c.Cleared} {
-		if err := checkAlarmKinds(list); err != nil {
-			return err
+	for _, list := range [][]ledger.Last{c.Sent, c.Handled} {
+		for i := range list {
+			last := &list[i]
+			if !isValidLast(last) || !isPrintable(last.LastModified) || !isPrintable(last.Repeat.At) {
+				return fmt.Errorf("alert %s: a field is out of range: %+v", last.ID, *last)
+			}
 		}
 	}
-	for _, list := range [][]alert.Version{c.Sent, c.Handled} {
-		for _, v := range list {
-			if err := checkMillis("last modified", v.LastModified); err != nil {
-				return fmt.Errorf("alert %s: %w", v.ID, err)
-			}
+	for _, b := range c.Baselines {
+		if !isValidBaseline(&b.Baseline) || !isPrintable(b.RepeatedAt) || !isPrintable(b.ExpiresAt) {
+			return fmt.Errorf("alert %s: a field of its baseline is out of range: %+v", b.ID, b.Baseline)
 		}
 	}
 	return checkParkedTimes(c.Parked)
@@ -166,8 +166,10 @@ func checkOptionalName(label, name string) error {
 	return nil
 }
 
+func isPrintable(m alert.Millis) bool { return minMillis <= m && m <= maxMillis }
+
 func checkMillis(label string, m alert.Millis) error {
-	if m < minMillis || m > maxMillis {
+	if !isPrintable(m) {
 		return fmt.Errorf("%s: %d ms is not within the years 0 to 9999", label, m)
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"math"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -66,10 +65,7 @@ func appendVersion(dst []byte, v alert.Version, prev alert.Millis) []byte {
 
 func appendSingleVersion(dst []byte, v alert.Version) []byte { return appendVersion(dst, v, 0) }
 
-const (
-	minVersionBytes = 16 + 1 + 1
-	maxVersionBytes = 16 + binary.MaxVarintLen64 + 1
-)
+const minVersionBytes = 16 + 1 + 1
 
 // reader decodes values from the front of a buffer. After the first error it returns zero values,
 // so that callers need to check err only once, at the end. It rejects a length that exceeds the
@@ -239,17 +235,6 @@ func (r *reader) version(prev alert.Millis) alert.Version {
 
 func (r *reader) singleVersion() alert.Version { return r.version(0) }
 
-// size reads a limit from the settings, or a count of records. Unlike count, it is not bounded by
-// the remaining bytes, so callers must not allocate by it.
-func (r *reader) size() int {
-	n := r.uvarint()
-	if n > math.MaxInt {
-		r.fail(errNumber)
-		return 0
-	}
-	return int(n)
-}
-
 func (r *reader) outcome() RequestOutcome {
 	o := RequestOutcome(r.byte())
 	if o < RequestDone || o > RequestRejected {
@@ -264,12 +249,4 @@ func (r *reader) logonEvent() LogonEvent {
 		r.fail(errNumber)
 	}
 	return e
-}
-
-func (r *reader) secretHash() uint16 {
-	n := r.uvarint()
-	if n > math.MaxUint16 {
-		r.fail(errNumber)
-	}
-	return uint16(n)
 }

@@ -156,12 +156,6 @@ func (s Severity) String() string {
 	return "Unknown"
 }
 
-// SeverityUpdate gives the severity to store for one alert.
-type SeverityUpdate struct {
-	ID       ID
-	Severity Severity
-}
-
 // Priority is an alert's priority. Its zero value is Normal, which is also SCOM's default.
 type Priority int8
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // SCOM leaves a rule's alert open when its fault ends, so only a repeat shows that the rule has
@@ -14,73 +15,170 @@ import (
 // without waiting for the end of the reminder interval.
 const minFailurePause = 5 * time.Minute
 
-// RepeatCountModulus is the number of values of Repeat.Count.
-const RepeatCountModulus = 64
+// ruleFailure classifies the repeat in a row of a rule's alert.
+type ruleFailure uint8
 
-// Repeat is the last repeat of an alert that a pipeline has fully processed, in the short form that
-// is stored for the next pipeline. The zero value means that no repeat is known.
-type Repeat struct {
-	At    alert.Millis
-	Count uint8 // the repeat count modulo RepeatCountModulus
-}
-
-// LastRepeat returns the last repeat in the form that is stored.
-func (s LastSeen) LastRepeat() Repeat {
-	return Repeat{At: s.RepeatedAt, Count: uint8(s.RepeatCount % RepeatCountModulus)}
-}
-
-// CorrectedBy replaces the estimates of InitialLastSeen with a stored repeat. It ignores a stored
-// repeat whose count matches neither the alert's count nor the estimated count. Such a repeat may
-// be out of date, because a leader that stores no repeats may have run since.
-func (s LastSeen) CorrectedBy(stored Repeat, a *alert.Alert) LastSeen {
-	if stored.At == 0 {
-		return s
-	}
-	for _, count := range []int64{a.RepeatCount, s.RepeatCount} {
-		if uint8(count%RepeatCountModulus) == stored.Count {
-			s.RepeatCount = count
-			s.RepeatedAt = stored.At
-			break
-		}
-	}
-	return s
-}
-
-// RuleFailure classifies the repeat in a row of a rule's alert.
-type RuleFailure uint8
-
-// The classes of repeats.
 const (
-	NoFailure    RuleFailure = iota // no repeat that needs a reminder
-	FailsAgain                      // a repeat that is sent at once, normally the first or one after a pause
-	KeepsFailing                    // any other repeat, once the reminder interval has ended
+	noFailure    ruleFailure = iota // no repeat that needs a reminder
+	failsAgain                      // a repeat that is sent at once, normally the first or one after a pause
+	keepsFailing                    // any other repeat, once the reminder interval has ended
 )
 
-// FailureOf classifies an alert's latest repeat by comparing the alert with the last seen state.
-// For a monitor it returns NoFailure, because a monitor's count rises without a new fault, as when
-// it is initialised again.
-func (p *Policy) FailureOf(a *alert.Alert, s LastSeen, now alert.Millis) RuleFailure {
-	if s.IsMonitorAlert || a.RepeatCount <= s.RepeatCount {
-		return NoFailure
+// repeatOf returns the Repeat of an alert whose repeats have all been reported.
+func (p *Policy) repeatOf(a *alert.Alert) (repeat alert.Repeat) {
+	if p.tracksFailures(a) && !p.IsEndState(a.ResolutionState) {
+		repeat = withRepeatsOf(a, alert.Repeat{IsCounted: true})
 	}
-	if s.Unreported {
-		return FailsAgain
+	return repeat
+}
+
+// withRepeatsOf adds the alert's new repeats. A lower repeat count is ignored, because it comes from
+// a SCOM web console whose data lags behind.
+func withRepeatsOf(a *alert.Alert, repeat alert.Repeat) alert.Repeat {
+	if uint32(a.RepeatCount) > repeat.Count {
+		repeat.Count = uint32(a.RepeatCount)
+		repeat.At = alert.MillisOf(a.LastModified)
 	}
-	if p.remindsOnlyOfNewFaults(a) {
-		if p.followsQuietInterval(a, s.RepeatedAt) {
-			return FailsAgain
+	return repeat
+}
+
+// repeatsBefore returns the repeats that were dealt with before this row. If the alert was sent
+// without a count, any change since then counts as a repeat: a missed page is worse than a needless
+// page.
+func repeatsBefore(a *alert.Alert, last ledger.Last) alert.Repeat {
+	repeat := last.Repeat
+	switch {
+	case last.Is(a.Version()):
+		repeat = withRepeatsOf(a, repeat)
+	case !repeat.IsCounted && a.RepeatCount > 1:
+		repeat.Count = uint32(a.RepeatCount - 1)
+		repeat.At = last.LastModified
+	}
+	repeat.IsCounted = true
+	return repeat
+}
+
+// failureOf classifies the alert's latest repeat by comparing it with those before.
+func (p *Policy) failureOf(a *alert.Alert, before alert.Repeat, intervalEnded bool) ruleFailure {
+	pause := alert.MillisOf(a.LastModified).Sub(before.At).Abs()
+	switch {
+	case uint32(a.RepeatCount) <= before.Count:
+	case before.Unreported:
+		return failsAgain
+	case p.remindsOnlyOfNewFaults(a):
+		if p.followsQuietInterval(a, before.At) {
+			return failsAgain
 		}
-		return NoFailure
+	case pause >= min(minFailurePause, p.RemindInterval):
+		return failsAgain
+	case intervalEnded:
+		return keepsFailing
+	}
+	return noFailure
+}
+
+// planRuleReminder is planReminder for a rule's alert that is open at the destination.
+func (p *Policy) planRuleReminder(a *alert.Alert, known Known, times *Times) (plan reminderPlan) {
+	before := repeatsBefore(a, known.Last)
+	failure := p.failureOf(a, before, known.IntervalEnded)
+	resumed := before.Postponed && !known.Muted
+	isDue := failure != noFailure || resumed || known.ReminderGranted
+	plan.repeat = withRepeatsOf(a, before)
+	plan.repeat.Postponed = before.Postponed && known.Muted
+	isRepeat := plan.repeat.Count > before.Count
+	if !isRepeat && !isDue && !before.Unreported {
+		return plan
 	}
 
-	pause := alert.MillisOf(a.LastModified).Sub(s.RepeatedAt).Abs()
-	switch {
-	case pause >= min(minFailurePause, p.RemindInterval):
-		return FailsAgain
-	case p.IntervalEnded(s, now):
-		return KeepsFailing
+	// The repeat may have happened during a mute that has since ended, if no leader read it in time.
+	dropped := known.DroppedByMute || known.DroppedByOperator
+	wasDropped := dropped && failure != noFailure && !resumed
+	switch plan.whyNot = p.repeatBlocker(a, known); {
+	case plan.whyNot != alert.NoRepeatCause: // a lasting cause comes first, because it also stops the next repeat
+	case !isDue && isRepeat:
+		plan.whyNot = p.earlyRepeatCause(a)
+	case !isDue:
+		plan.whyNot = mutedRepeatCause(plan.repeat, known)
+	case p.sendsAcknowledge(a, known):
+		plan.whyNot = alert.RepeatWithNewState
+	case known.OpeningWaits, !p.mayRemindUnmuted(a, known, times):
+		// The failure may be sent as an ordinary event, which leaves nothing to postpone.
+	case known.Muted, wasDropped:
+		known.Last.Repeat = plan.repeat
+		plan.repeat = WithheldByMute(a, known)
+		plan.whyNot = mutedRepeatCause(plan.repeat, known)
+	case failure == keepsFailing && known.QuotaUsed && !known.ReminderGranted && !resumed:
+		plan.whyNot = alert.RepeatOverQuota
+	case known.MayCloseBack:
+		// A person may have resolved the incident at the destination after this repeat. A reminder
+		// would reopen the incident, and SyncBack would then never close the alert in SCOM.
+		plan.whyNot = alert.RepeatAwaitsSyncBack
+		if failure == failsAgain || resumed {
+			plan.when = RemindAfterSyncBack
+		}
+	case failure == keepsFailing:
+		plan.when = RemindOnQuota
+	default:
+		plan.when = RemindNow
 	}
-	return NoFailure
+	return plan
+}
+
+// repeatBlocker returns the property of a rule's alert that keeps all its repeats from being sent,
+// whenever they happen.
+func (p *Policy) repeatBlocker(a *alert.Alert, known Known) alert.RepeatCause {
+	switch {
+	case !p.stateAllowsNewFault(a):
+		return alert.RepeatStoppedByState
+	case a.InMaintenance:
+		return alert.RepeatInMaintenance
+	case known.MayBeOutsideGroups:
+		return alert.RepeatOutsideGroups
+	case !p.Filter.Wants(a):
+		return alert.RepeatFiltered
+	}
+	return alert.NoRepeatCause
+}
+
+func (p *Policy) earlyRepeatCause(a *alert.Alert) alert.RepeatCause {
+	if p.remindsOnlyOfNewFaults(a) {
+		return alert.RepeatTooSoon
+	}
+	return alert.RepeatWithinInterval
+}
+
+// mutedRepeatCause returns how a mute has affected the alert's repeat. It returns NoRepeatCause for
+// an edit after the mute, because the cause is already recorded with the repeat itself.
+func mutedRepeatCause(repeat alert.Repeat, known Known) alert.RepeatCause {
+	switch {
+	case repeat.Postponed:
+		return alert.RepeatPostponed
+	case known.DroppedByMute:
+		return alert.RepeatDroppedForPager
+	case known.DroppedByOperator:
+		return alert.RepeatDroppedByOperator
+	}
+	return alert.NoRepeatCause
+}
+
+// repeatCause returns Decision.RepeatCause for a row with this outcome. noReminder is why the row is
+// no reminder.
+func (p *Policy) repeatCause(a *alert.Alert, known Known, outcome alert.Outcome, noReminder alert.RepeatCause) alert.RepeatCause {
+	wasSent := outcome == alert.OutcomeUnchanged || outcome == alert.OutcomeRepeat
+	wasSkipped := outcome == alert.OutcomeAcknowledged || outcome == alert.OutcomeAwaitsFailure
+	switch {
+	case !p.InterruptsPeople, a.IsMonitorAlert, a.ResolutionState >= alert.StateResolved:
+	case wasSent && p.RemindInterval == 0 && a.RepeatCount > 0 && p.IsOpen(known.Last):
+		// Without reminders no repeat count is kept, so the row may also be an edit after a repeat.
+		return alert.RepeatNoReminders
+	case wasSent:
+		return noReminder
+	case wasSkipped && !p.stateAllowsNewFault(a):
+		return alert.RepeatStoppedByState
+	case wasSkipped && known.DroppedByMute:
+		return alert.RepeatDroppedForPager
+	}
+	return alert.NoRepeatCause
 }
 
 // QuietInterval returns the pause after which a rule's repeat is a new fault. It is a tenth longer

@@ -24,29 +24,14 @@ type failures struct {
 	faultBack  bool         // an Acknowledged alert has had a new fault that must page
 	dropped    bool         // a mute has dropped the last failure
 	droppedAt  alert.Severity
+	unreported bool // a mute has covered a repeat of a sent alert, and no reminder has followed
+	postponed  bool // a new fault of a sent alert must page when the mute ends
 }
 
 func (s *site) tracksFaults() bool { return s.variant == failing || s.variant == oldAndFailing }
 
 // isDropping reports whether a mute with AtEnd "monitors" has covered the alert's last change.
 func (s *site) isDropping(w *world) bool { return s.dropsRules && w.changedMuted }
-
-// remindsOfFailure does what the reader does with a sighting.
-func (s *site) remindsOfFailure(w *world, k Known, t *Times) bool {
-	waitsToPage := w.queued > 0 && !s.IsOpen(w.known())
-	if !s.tracksFaults() || !s.IsOpen(k) || waitsToPage {
-		return false
-	}
-	a := s.row(w)
-	return s.FailureOf(a, s.sightingOf(w, k), w.now) == FailsAgain && s.MayRemind(a, k, t)
-}
-
-func (s *site) sightingOf(w *world, k Known) LastSeen {
-	if w.sighting != (LastSeen{}) {
-		return w.sighting
-	}
-	return s.InitialLastSeen(s.row(w), k, w.now)
-}
 
 // noteFailure follows the rule's failures. It runs before noteRow updates what people know.
 func (s *site) noteFailure(w *world) {
@@ -59,10 +44,16 @@ func (s *site) noteFailure(w *world) {
 	staysAcknowledged := w.acknowledged && w.state == alert.StateAcknowledged
 	dropping := s.isDropping(w)
 
+	wasSent := w.open || w.queued > 0
+	isCovered := w.muted || dropping
+	if s.tracksFaults() && repeated && wasSent && isCovered {
+		w.unreported = true
+	}
+
 	pending := (w.faultBack || w.isNewFault) && s.selects(w)
 	w.faultBack = staysAcknowledged && pending && !dropping
 	becomesAcknowledged := !w.acknowledged && w.state == alert.StateAcknowledged && s.WithholdsAcknowledged()
-	hidesLastFailure := becomesAcknowledged && w.repeats > 0 && !w.dropped && !s.IsOpen(w.known())
+	hidesLastFailure := becomesAcknowledged && w.repeats > 0 && !w.dropped && !s.IsOpen(w.entry.Last)
 	if repeated || hidesLastFailure {
 		w.failedAt = w.modified
 		if !staysAcknowledged || !pending {
@@ -85,18 +76,27 @@ func (s *site) noteFailure(w *world) {
 }
 
 // checkFailure judges a row of an alert that the destination has in the same state.
-func (s *site) checkFailure(w *world, k Known, d Decision) {
+func (s *site) checkFailure(w *world, d Decision) {
+	reminded := d.Action == Send && d.Reminder.IsSent()
+	mayRemind := w.isNewFault || w.unreported
+	isNewFault := w.isNewFault && !s.isDropping(w)
+	mustRemind := isNewFault || w.postponed
+	w.unreported = w.unreported && !reminded
+	w.postponed = false
+
 	calm := !w.disturbed && !w.stepped && w.queued == 0
-	sameState := w.open && w.entry.State == w.state && w.sentSeverity >= w.severity
+	sameState := w.open && w.entry.Last.State == w.state && w.entry.Last.Severity >= w.severity
 	if !s.tracksFaults() || !calm || !sameState || w.state >= alert.StateResolved || !s.selects(w) {
 		return
 	}
+	w.postponed = mustRemind && w.muted
 	onlyNewFaults := s.IsChat() || w.state == alert.StateAcknowledged
-	reminded := d.Action == Send && k.ReminderDue
 	switch {
-	case w.isNewFault && !w.muted && !reminded:
+	case mustRemind && !w.muted && !reminded:
 		w.fault = "a new fault reaches nobody"
-	case !w.isNewFault && onlyNewFaults && reminded:
+	case w.muted && reminded:
+		w.fault = "a repeat is sent during a mute"
+	case !mayRemind && onlyNewFaults && reminded:
 		w.fault = "a rule that keeps failing interrupts people who know of it"
 	}
 }

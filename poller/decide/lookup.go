@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 const (
@@ -29,7 +30,7 @@ func (f FilterFunc) Wants(a *alert.Alert) bool { return f(a) }
 func (p *Policy) decideWithoutWorkflow(a *alert.Alert, known Known, times *Times, d Decision) Decision {
 	undecided := p.IsFilterUndecided(a, known, times)
 	ended := p.IsEndState(a.ResolutionState)
-	inTime := known.LookupElapsed-known.LookupUncounted < LookupTimeout
+	inTime := known.LookupElapsed-known.LookupUncounted < LookupTimeout && !known.CannotWait
 	closeIsRead := p.IsChat() || p.PeopleReadEnds && !p.MayBeUntracked(a, times)
 	switch {
 	case d.Action == Skipped && undecided: // only selected alerts count as skipped
@@ -44,7 +45,7 @@ func (p *Policy) decideWithoutWorkflow(a *alert.Alert, known Known, times *Times
 		return Decision{Action: AwaitLookup}
 	case !undecided && !inTime: // the alert is selected, and only a field of its event is missing
 		return d
-	case !ended && !p.IsOpen(known) && !known.Last.IsAttempt() && !p.wasNewAtLookup(a, known, times):
+	case !ended && !p.IsOpen(known.Last) && known.Last.Delivery != ledger.Attempted && !p.wasNewAtLookup(a, known, times):
 		return Decision{Action: AwaitLookup}
 	case inTime:
 		return Decision{Action: AwaitLookupBriefly}
@@ -57,7 +58,7 @@ func (p *Policy) decideWithoutWorkflow(a *alert.Alert, known Known, times *Times
 func (p *Policy) IsFilterUndecided(a *alert.Alert, known Known, times *Times) bool {
 	strict := *p
 	strict.Filter = p.StrictFilter
-	return known.FilterNeedsLookup && strict.decideRow(a, known, times) != p.decideRow(a, known, times)
+	return known.FilterNeedsLookup && strict.decideChange(a, known, times) != p.decideChange(a, known, times)
 }
 
 // wasNewAtLookup reports whether the alert was new when it began to wait for its lookup. An old
@@ -76,7 +77,7 @@ func (p *Policy) wasNewAtLookup(a *alert.Alert, known Known, times *Times) bool 
 // select it, or that the Mapping needs to build the event of an open alert.
 func (p *Policy) MissesWorkflow(a *alert.Alert, known Known) bool {
 	ended := p.IsEndState(a.ResolutionState)
-	selects := !known.HasLast || !ended && !p.IsOpen(known)
+	selects := !known.Last.Exists() || !ended && !p.IsOpen(known.Last)
 	if known.MappingNeedsLookup && !ended {
 		return true
 	}

@@ -22,7 +22,7 @@ func TestAMappingWaitsForItsCountedTimeWhateverTheAlertsAge(t *testing.T) {
 		{time.Hour, time.Hour, time.Hour - time.Second, AwaitLookupBriefly}, // it was new when its wait began
 	} {
 		a := &alert.Alert{TimeAdded: now.Add(-c.age).Time(), LastModified: now.Time()}
-		if got := p.DecideRow(a, Known{MappingNeedsLookup: true, LookupElapsed: c.waited, LookupUncounted: c.uncounted}, &times); got.Action != c.want {
+		if got, _ := p.Decide(a, Known{MappingNeedsLookup: true, LookupElapsed: c.waited, LookupUncounted: c.uncounted}, &times); got.Action != c.want {
 			t.Errorf("%+v: got action %d", c, got.Action)
 		}
 	}
@@ -54,7 +54,7 @@ func TestWhatAnUndecidedFilterDoesOnceTheWaitIsOver(t *testing.T) {
 			StrictFilter: FilterFunc(func(*alert.Alert) bool { return false }),
 		}
 		a := &alert.Alert{TimeAdded: now.Add(-c.age).Time(), LastModified: now.Time(), ResolutionState: c.state}
-		if got := p.DecideRow(a, Known{FilterNeedsLookup: true, LookupElapsed: LookupTimeout}, &c.times); got.Action != c.want {
+		if got, _ := p.Decide(a, Known{FilterNeedsLookup: true, LookupElapsed: LookupTimeout}, &c.times); got.Action != c.want {
 			t.Errorf("%s: got action %d, want %d", name, got.Action, c.want)
 		}
 	}

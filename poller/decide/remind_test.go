@@ -5,32 +5,37 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 var raisedAt = alert.MillisOf(time.Date(2027, 1, 1, 2, 10, 0, 0, time.UTC))
 
 func TestOnlyARepeatIsAFailure(t *testing.T) {
-	p := Policy{RemindInterval: time.Hour}
-	never := LastSeen{RaisedAt: raisedAt, ReminderDueAt: raisedAt.Add(time.Hour)}
-	lately := LastSeen{RaisedAt: raisedAt, ReminderDueAt: never.ReminderDueAt, RepeatCount: 3, RepeatedAt: raisedAt.Add(58 * time.Minute)}
+	p := Policy{Filter: filters["none"], Changes: ChangesState, RemindInterval: time.Hour}
+	never := alert.Repeat{IsCounted: true}
+	lately := alert.Repeat{IsCounted: true, Count: 3, At: raisedAt.Add(58 * time.Minute)}
+	afterStaleRow := withRepeatsOf(&alert.Alert{RepeatCount: 2}, lately)
 	for name, c := range map[string]struct {
-		before  LastSeen
+		before  alert.Repeat
 		repeats int64
 		age     time.Duration
-		want    RuleFailure
+		monitor bool
+		want    Reminder
 	}{
-		"the first repeat":         {never, 1, time.Second, FailsAgain},
-		"after five quiet minutes": {lately, 4, 63 * time.Minute, FailsAgain},
-		"in the same interval":     {lately, 4, 59 * time.Minute, NoFailure},
-		"in the next interval":     {lately, 4, 61 * time.Minute, KeepsFailing},
-		"an edit a week later":     {lately, 3, 7 * 24 * time.Hour, NoFailure},
-		"a console that is behind": {lately.UpdatedBy(&alert.Alert{RepeatCount: 2}), 3, 2 * time.Hour, NoFailure},
-		"a clock that is set back": {lately, 4, 30 * time.Minute, FailsAgain},
-		"a monitor's repeat":       {LastSeen{IsMonitorAlert: true}, 1, 2 * time.Hour, NoFailure},
+		"the first repeat":         {before: never, repeats: 1, age: time.Second, want: RemindNow},
+		"after five quiet minutes": {before: lately, repeats: 4, age: 63 * time.Minute, want: RemindNow},
+		"in the same interval":     {before: lately, repeats: 4, age: 59 * time.Minute, want: NoReminder},
+		"in the next interval":     {before: lately, repeats: 4, age: 61 * time.Minute, want: RemindOnQuota},
+		"an edit a week later":     {before: lately, repeats: 3, age: 7 * 24 * time.Hour, want: NoReminder},
+		"a console that is behind": {before: afterStaleRow, repeats: 3, age: 2 * time.Hour, want: NoReminder},
+		"a clock that is set back": {before: lately, repeats: 4, age: 30 * time.Minute, want: RemindNow},
+		"a monitor's repeat":       {monitor: true, repeats: 1, age: 2 * time.Hour, want: NoReminder},
 	} {
-		now := raisedAt.Add(c.age)
-		if got := p.FailureOf(&alert.Alert{RepeatCount: c.repeats, LastModified: now.Time()}, c.before, now); got != c.want {
-			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		known := Known{Entry: sentAt(raisedAt), IntervalEnded: c.age >= time.Hour}
+		known.Last.Repeat = c.before
+		a := &alert.Alert{IsMonitorAlert: c.monitor, RepeatCount: c.repeats, LastModified: raisedAt.Add(c.age).Time()}
+		if got, _ := p.Decide(a, known, &Times{}); got.Reminder != c.want {
+			t.Errorf("%s: got %d, want %d", name, got.Reminder, c.want)
 		}
 	}
 }
@@ -45,19 +50,19 @@ func TestOnlyANewFaultIsAFailureOfAnAcknowledgedAlertOrAtAChat(t *testing.T) {
 		state      uint8
 		pause      time.Duration
 		unreported bool
-		want       RuleFailure
+		want       ruleFailure
 	}{
-		"an hourly job that is late": {policy: pager, state: alert.StateAcknowledged, pause: 65 * time.Minute, want: NoFailure},
-		"after the quiet interval":   {policy: pager, state: alert.StateAcknowledged, pause: 66 * time.Minute, want: FailsAgain},
-		"after a muted new fault":    {policy: pager, state: alert.StateAcknowledged, pause: time.Minute, unreported: true, want: FailsAgain},
-		"acknowledged by SyncBack":   {policy: synced, state: alert.StateAcknowledged, pause: 10 * time.Minute, want: FailsAgain},
-		"an hourly job at a chat":    {policy: chat, pause: 65 * time.Minute, want: NoFailure},
-		"a daily job at a chat":      {policy: chat, pause: 24 * time.Hour, want: FailsAgain},
+		"an hourly job that is late": {policy: pager, state: alert.StateAcknowledged, pause: 65 * time.Minute, want: noFailure},
+		"after the quiet interval":   {policy: pager, state: alert.StateAcknowledged, pause: 66 * time.Minute, want: failsAgain},
+		"after a muted new fault":    {policy: pager, state: alert.StateAcknowledged, pause: time.Minute, unreported: true, want: failsAgain},
+		"acknowledged by SyncBack":   {policy: synced, state: alert.StateAcknowledged, pause: 10 * time.Minute, want: failsAgain},
+		"an hourly job at a chat":    {policy: chat, pause: 65 * time.Minute, want: noFailure},
+		"a daily job at a chat":      {policy: chat, pause: 24 * time.Hour, want: failsAgain},
 	} {
-		before := LastSeen{RaisedAt: raisedAt, RepeatCount: 1, RepeatedAt: raisedAt.Add(time.Hour), Unreported: c.unreported}
-		now := before.RepeatedAt.Add(c.pause)
+		before := alert.Repeat{IsCounted: true, Count: 1, At: raisedAt.Add(time.Hour), Unreported: c.unreported}
+		now := before.At.Add(c.pause)
 		a := &alert.Alert{ResolutionState: c.state, RepeatCount: 2, TimeAdded: raisedAt.Time(), LastModified: now.Time()}
-		if got := c.policy.FailureOf(a, before, now); got != c.want {
+		if got := c.policy.failureOf(a, before, true); got != c.want {
 			t.Errorf("%s: got %d, want %d", name, got, c.want)
 		}
 	}
@@ -67,16 +72,18 @@ func TestOnlyANewFaultIsAFailureOfAnAcknowledgedAlertOrAtAChat(t *testing.T) {
 func TestOldRepeatsPageNobodyAtAnUpgrade(t *testing.T) {
 	p := Policy{LifeCycle: receivers["pager"], Changes: ChangesState, Filter: filters["none"], RemindInterval: time.Hour}
 	a := &alert.Alert{ResolutionState: alert.StateAcknowledged, Severity: alert.Error, RepeatCount: 7, TimeAdded: raisedAt.Time()}
-	k := Known{Baseline: Baseline{Kind: BaselineAcknowledged, Severity: alert.Error}}
+	var k Known
+	k.Baseline = ledger.Baseline{Kind: ledger.BaselineAcknowledged, Severity: alert.Error}
 	a.LastModified = a.TimeAdded.Add(48 * time.Hour)
-	if d := p.DecideRow(a, k, &Times{}); d.Action != Skipped {
+	d, next := p.Decide(a, k, &Times{})
+	if d.Action != Skipped {
 		t.Errorf("the old repeats give %+v", d)
 	}
 
-	k.Baseline = p.NextBaseline(a, k, &Times{})
+	k.Entry = next
 	a.RepeatCount++
 	a.LastModified = a.LastModified.Add(24 * time.Hour)
-	if d := p.DecideRow(a, k, &Times{}); d.Action != Send {
+	if d, _ := p.Decide(a, k, &Times{}); d.Action != Send {
 		t.Errorf("the next day's failure gives %+v", d)
 	}
 }
@@ -85,11 +92,12 @@ func TestAnOlderRuleThatKeepsFailingPagesNobodyAtAnUpgrade(t *testing.T) {
 	const stateOfATeam = 10
 	p := Policy{LifeCycle: receivers["pager"], Changes: ChangesState, Filter: filters["none"], RemindInterval: time.Hour}
 	times := &Times{Floor: raisedAt.Add(time.Hour), PipelineStart: raisedAt.Add(48 * time.Hour)}
-	k := Known{Baseline: Baseline{Kind: BaselineOlder, Severity: alert.Error, Repeats: 7}}
+	var k Known
+	k.Baseline = ledger.Baseline{Kind: ledger.BaselineOlder, Severity: alert.Error, Repeats: 7}
 	for sinceUpgrade, want := range map[time.Duration]Action{time.Minute: Skipped, 24 * time.Hour: Send} {
 		a := &alert.Alert{ResolutionState: stateOfATeam, Severity: alert.Error, RepeatCount: 8, TimeAdded: raisedAt.Time()}
 		a.LastModified = times.PipelineStart.Add(sinceUpgrade).Time()
-		if d := p.DecideRow(a, k, times); d.Action != want {
+		if d, _ := p.Decide(a, k, times); d.Action != want {
 			t.Errorf("a repeat %v after the upgrade gives %+v, want %d", sinceUpgrade, d, want)
 		}
 	}
@@ -105,11 +113,11 @@ func TestIntervalsCountFromWhenTheAlertWasRaised(t *testing.T) {
 		-24 * time.Hour:   -23*time.Hour + maxClockLead,
 	} {
 		now := raisedAt.Add(age)
-		s := p.InitialLastSeen(&alert.Alert{TimeAdded: raisedAt.Time()}, Known{}, now)
-		if got := s.ReminderDueAt.Sub(raisedAt); got != want || p.IntervalEnded(s, now.Add(-time.Second)) {
+		end := p.IntervalEnd(raisedAt, now)
+		if got := end.Sub(raisedAt); got != want || p.HasIntervalEnded(end, now.Add(-time.Second)) {
 			t.Errorf("at the age of %v, it is due after %v or at once, want %v", age, got, want)
 		}
-		if !p.IntervalEnded(s, now.Add(-2*time.Hour)) {
+		if !p.HasIntervalEnded(end, now.Add(-2*time.Hour)) {
 			t.Errorf("at the age of %v, a clock that is set back postpones the reminder", age)
 		}
 	}
@@ -161,7 +169,7 @@ func TestWhichRowsMayBeReminders(t *testing.T) {
 		"parked":                       {edits{func(r *row) { r.known.Parked = true }}, false},
 		"a change that is sent anyway": {edits{allChanges}, false},
 		"a rise":                       {edits{func(r *row) { r.alert.Severity = alert.Error }}, false},
-		"a fall":                       {edits{func(r *row) { r.known.SeverityToExceed = alert.Error }}, true},
+		"a fall":                       {edits{func(r *row) { r.known.Last.Severity = alert.Error }}, true},
 	} {
 		r := row{
 			Policy: Policy{
@@ -169,7 +177,7 @@ func TestWhichRowsMayBeReminders(t *testing.T) {
 				Filter:    FilterFunc(func(a *alert.Alert) bool { return a.Name != "excluded" }), Changes: ChangesState,
 			},
 			alert: alert.Alert{IsMonitorAlert: true, Severity: alert.Warning, LastModified: raisedAt.Add(time.Hour).Time()},
-			known: Known{HasLast: true, Last: alert.Version{LastModified: raisedAt}, SeverityToExceed: alert.Warning},
+			known: Known{Entry: sentAt(raisedAt)},
 		}
 		for _, edit := range c.edits {
 			edit(&r)

@@ -1,6 +1,9 @@
 package decide
 
-import "scomconnector/poller/alert"
+import (
+	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
+)
 
 // A Resolved alert is still open in SCOM. When its rule fails again, SCOM raises no new alert and
 // changes no state: it only counts a repeat. So Resolved describes just the failures up to then,
@@ -8,6 +11,9 @@ import "scomconnector/poller/alert"
 
 // scomAccount is the LastModifiedBy of a change that SCOM itself has made, such as a repeat.
 const scomAccount = "System"
+
+// unusedState is the only resolution state that SCOM does not have.
+const unusedState = 1
 
 // KeepsBaselines reports whether the destination's alerts can have a Baseline.
 func (p *Policy) KeepsBaselines() bool {
@@ -23,16 +29,17 @@ func (p *Policy) WatchesResolved(a *alert.Alert) bool {
 // ReopenIfFailed returns a copy of the alert, normally in the state New, if its rule has failed
 // since the alert was Resolved. Otherwise it returns a. All other rules must be given its result.
 func (p *Policy) ReopenIfFailed(a *alert.Alert, known Known, times *Times) *alert.Alert {
-	if !p.WatchesResolved(a) || known.DroppedByMute || !p.hasFailedSinceResolved(a, known, times) {
+	dropped := known.DroppedByMute && !p.IsOpen(known.Last)
+	if !p.WatchesResolved(a) || dropped || !p.hasFailedSinceResolved(a, known, times) {
 		return a
 	}
 	reopened := *a
 	reopened.FailedSinceResolved = true
 	// Some sites forward an alert by giving it a state that the Filter selects. No script would
 	// forward this alert again, so one that the destination has had takes such a state.
-	for state := alert.StateNew; known.HasLast && state < alert.StateResolved; state++ {
+	for state := alert.StateNew; known.Last.Exists() && state < alert.StateResolved; state++ {
 		reopened.ResolutionState = state
-		if state != alert.StateResend && p.Filter.Wants(&reopened) {
+		if state != unusedState && p.Filter.Wants(&reopened) {
 			return &reopened
 		}
 	}
@@ -42,14 +49,14 @@ func (p *Policy) ReopenIfFailed(a *alert.Alert, known Known, times *Times) *aler
 
 func (p *Policy) hasFailedSinceResolved(a *alert.Alert, known Known, times *Times) bool {
 	switch known.Baseline.Kind {
-	case BaselineReopened:
+	case ledger.BaselineReopened:
 		return true
-	case BaselineResolved:
-		return known.Baseline.isRepeatedBy(a)
+	case ledger.BaselineResolved:
+		return hasRepeatedSince(a, known.Baseline)
 	}
 	// No earlier row has shown this state, so only the last writer tells whether a repeat followed
 	// it. A repeat from before the first start, or one that was already handled, is left alone.
 	repeatCameLast := a.RepeatCount > 0 && a.LastModifiedBy == scomAccount
 	isUnread := alert.MillisOf(a.LastModified) > max(times.Floor-1, times.EvaluatedUpTo)
-	return repeatCameLast && a.Version() != known.Last && (isUnread || p.IsOpen(known))
+	return repeatCameLast && !known.Last.Is(a.Version()) && (isUnread || p.IsOpen(known.Last))
 }

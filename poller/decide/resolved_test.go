@@ -19,8 +19,8 @@ func TestPeopleReadNoEndOfAnUnknownAlertThatWasResolvedEarlier(t *testing.T) {
 	a := &alert.Alert{ResolutionState: alert.StateResolved, TimeAdded: raised.Time(), LastModified: resolvedAt.Time()}
 	for evaluatedUpTo, want := range map[alert.Millis]Action{resolvedAt - 1: Send, resolvedAt: Ignore} {
 		times := Times{LastDataLoss: resolvedAt.Add(time.Hour), EvaluatedUpTo: evaluatedUpTo}
-		if got := p.DecideRow(a, Known{}, &times).Action; got != want {
-			t.Errorf("evaluated up to %v: got action %d, want %d", evaluatedUpTo, got, want)
+		if got, _ := p.Decide(a, Known{}, &times); got.Action != want {
+			t.Errorf("evaluated up to %v: got action %d, want %d", evaluatedUpTo, got.Action, want)
 		}
 	}
 }

@@ -5,7 +5,14 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
+
+// sentAt returns the entry of a warning that was sent in the state New.
+func sentAt(modified alert.Millis) ledger.Entry {
+	version := alert.Version{LastModified: modified}
+	return ledger.Entry{Last: ledger.Last{Version: version, Delivery: ledger.Sent, Severity: alert.Warning}}
+}
 
 // These cases need groups, a loss of data or a slow answer, which the histories do not have.
 
@@ -14,8 +21,8 @@ func TestAnAlertThatIsRaisedDuringALongAnswerIsHeld(t *testing.T) {
 	at := raised.Add(90 * time.Second).Time()
 	a := &alert.Alert{TimeAdded: at, LastModified: at}
 	for elapsed, want := range map[time.Duration]Action{0: Send, 90 * time.Second: Hold} {
-		if got := p.DecideRow(a, Known{}, &Times{QueryStart: raised, QueryElapsed: elapsed}).Action; got != want {
-			t.Errorf("%v after the query: got action %d, want %d", elapsed, got, want)
+		if got, _ := p.Decide(a, Known{}, &Times{QueryStart: raised, QueryElapsed: elapsed}); got.Action != want {
+			t.Errorf("%v after the query: got action %d, want %d", elapsed, got.Action, want)
 		}
 	}
 }
@@ -35,8 +42,8 @@ func TestAnEditOfAClosedAlertIsSentOnlyIfItsCloseMayHaveBeenMissed(t *testing.T)
 	} {
 		p := &Policy{Filter: filters["none"], Changes: ChangesOpenClose, HasGroups: c.grouped}
 		times := &Times{QueryStart: edited, EarliestRead: edited.Add(-tick), PipelineStart: c.recovered, LastDataLoss: c.recovered}
-		if got := p.DecideRow(a, Known{}, times).Action; got != c.want {
-			t.Errorf("%s: got action %d, want %d", c.name, got, c.want)
+		if got, _ := p.Decide(a, Known{}, times); got.Action != c.want {
+			t.Errorf("%s: got action %d, want %d", c.name, got.Action, c.want)
 		}
 	}
 }
@@ -45,11 +52,11 @@ func TestAnEditOfAClosedAlertIsSentOnlyIfItsCloseMayHaveBeenMissed(t *testing.T)
 func TestTheConnectorsOwnWriteHidesNoRise(t *testing.T) {
 	p := Policy{LifeCycle: LifeCycle{MinEndState: alert.StateResolved, InterruptsPeople: true, IsPager: true}}
 	sent := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	k := Known{Last: alert.Version{LastModified: alert.MillisOf(sent)}, HasLast: true, SeverityToExceed: alert.Warning, IsEcho: true}
+	k := Known{Entry: sentAt(alert.MillisOf(sent)), IsEcho: true}
 	for severity, want := range map[alert.Severity]Action{alert.Warning: RecordOnly, alert.Error: Send} {
 		a := alert.Alert{LastModified: sent.Add(time.Minute), ResolutionState: alert.StateAcknowledged, Severity: severity}
-		if got := p.DecideRow(&a, k, &Times{}).Action; got != want {
-			t.Errorf("%v: got the action %d, want %d", severity, got, want)
+		if got, _ := p.Decide(&a, k, &Times{}); got.Action != want {
+			t.Errorf("%v: got the action %d, want %d", severity, got.Action, want)
 		}
 	}
 }

@@ -2,9 +2,7 @@ package ledger
 
 import (
 	"cmp"
-	"fmt"
 	"net/http"
-	"strconv"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -87,34 +85,25 @@ func (f Faults) Inherit(now time.Time) Faults {
 // behind by a tenth or by a minute, so that a long outage costs few commits.
 func (f *Faults) Update(current Faults) {
 	for i, recorded := range f.All() {
-		fault := *current.All()[i]
-		if !fault.IsActive() {
-			fault = Fault{}
-		} else if behind := fault.Lasted - recorded.Lasted; behind > 0 && behind < min(recorded.Lasted/10, time.Minute) {
+		fault := current.All()[i].stored()
+		if behind := fault.Lasted - recorded.Lasted; behind > 0 && behind < min(recorded.Lasted/10, time.Minute) {
 			fault.Lasted = recorded.Lasted
 		}
 		*recorded = fault
 	}
 }
 
-// detailsFormat has a fault's Unix time, HTTPStatus, URLStatus, Settings and Cause.
-const detailsFormat = "%d %d %d %d %q"
-
-// decodeFault decodes a fault from the flags with its duration and its details.
-func decodeFault(set []string, lastedFlag, detailsFlag string) Fault {
-	f := Fault{Lasted: time.Duration(maxFlagValue(set, lastedFlag)) * time.Second}
-	if details := flagValues(set, detailsFlag); len(details) > 0 {
-		var since int64
-		// Only a cause that encode has cut off makes the scan end early.
-		_, _ = fmt.Sscanf(details[0], detailsFormat, &since, &f.HTTPStatus, &f.URLStatus, &f.Settings, &f.Cause)
-		f.Since = time.Unix(since, 0).UTC()
+// stored returns the fields that are stored, with times in whole seconds.
+func (f Fault) stored() Fault {
+	if !f.IsActive() {
+		return Fault{}
 	}
-	return f
-}
-
-// encode adds the values of the flags with the fault's duration and its details.
-func (f Fault) encode(values map[string][]string, lastedFlag, detailsFlag string) {
-	values[lastedFlag] = when(f.IsActive(), strconv.Itoa(max(int(f.Lasted.Seconds()), 1)))
-	details := fmt.Sprintf(detailsFormat, f.Since.Unix(), f.HTTPStatus, f.URLStatus, f.Settings, f.Cause)
-	values[detailsFlag] = when(!f.Since.IsZero(), details[:min(len(details), MaxAlarmKindBytes-len(detailsFlag))])
+	return Fault{
+		Since:      f.Since.UTC().Truncate(time.Second),
+		Lasted:     max(f.Lasted.Truncate(time.Second), time.Second),
+		Cause:      f.Cause,
+		HTTPStatus: f.HTTPStatus,
+		URLStatus:  f.URLStatus,
+		Settings:   f.Settings,
+	}
 }

@@ -1,9 +1,9 @@
 package ledger
 
 import (
+	"cmp"
+	"reflect"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -18,9 +18,6 @@ type Flags struct {
 	// reconcile (the check of all open alerts) has applied the change to the open alerts, and they
 	// are delivered.
 	NewFilter bool
-	// Moved is set while open alerts wait to be sent to a new address or key. Nobody has ordered that
-	// resend, so it yields to mutes and maintenance mode.
-	Moved bool
 	// ReconcileFails is set while reconciles keep failing. It is stored because a restart does not
 	// repair them.
 	ReconcileFails bool
@@ -40,9 +37,9 @@ type Flags struct {
 	// SelectionChecksum is the checksum of the Filter, Groups and Computers with which the pipeline
 	// last started, or 0 if it had none of them.
 	SelectionChecksum int
-	// ClosesSince is the Unix time since which closing an alert at the destination also closes it
+	// ClosesSince is the time since which closing an alert at the destination also closes it
 	// in SCOM. It is set when "close" is added to the SyncBack setting of an existing destination.
-	ClosesSince int
+	ClosesSince time.Time
 	// KnownAlert is an alert that the destination's API has returned. Looking it up again tests the
 	// credentials for that API.
 	KnownAlert alert.ID
@@ -54,135 +51,70 @@ type Flags struct {
 	Receivers []string
 }
 
-// flagPrefix distinguishes flags from the kinds of alarms, which are stored in the same set.
-const flagPrefix = "flag:"
+// MaxAlarmKindBytes is the maximum length of an alarm's kind. The kinds of open alarms are stored,
+// and long ones are shortened to this length, so it must not change.
+const MaxAlarmKindBytes = 63
 
-// These flags have no value. A pipeline reads them individually, and clears the first two once
-// their work is done (see Flags.Replay and Flags.NewFilter).
-const (
-	FlagReplay         = flagPrefix + "replay"
-	FlagNewFilter      = flagPrefix + "new-filter"
-	FlagMoved          = flagPrefix + "moved"
-	FlagReconcileFails = flagPrefix + "reconcile-fails"
-	flagPostsFail      = flagPrefix + "posts-fail"
-)
+// FlagEdit sets the flags that differ between From and To, and leaves the others alone. So several
+// goroutines and nodes can edit different flags at the same time.
+type FlagEdit struct{ From, To Flags }
 
-// These flags are followed by a value.
-const (
-	flagVanished       = flagPrefix + "vanished-"
-	flagSkipped        = flagPrefix + "skipped-"
-	flagSelection      = flagPrefix + "selection-"
-	flagClosesSince    = flagPrefix + "closes-since-"
-	flagKnownAlert     = flagPrefix + "shown-"
-	flagConsole        = flagPrefix + "console-"
-	flagReceiver       = flagPrefix + "receiver-"
-	flagPollLasted     = flagPrefix + "unread-for-"
-	flagPostLasted     = flagPrefix + "away-for-"
-	flagConnectLasted  = flagPrefix + "cut-for-"
-	flagPollDetails    = flagPrefix + "poll:"
-	flagPostDetails    = flagPrefix + "post:"
-	flagConnectDetails = flagPrefix + "cut:"
-)
+// Edit returns the changes that edit makes to a copy of f, or nil if there are none. edit must not
+// modify a list in place, and must leave an empty list nil.
+func (f Flags) Edit(edit func(*Flags)) *FlagEdit {
+	changes := FlagEdit{From: f, To: f}
+	edit(&changes.To)
+	if reflect.DeepEqual(changes.From, changes.To) {
+		return nil
+	}
+	return &changes
+}
 
-// DecodeFlags decodes a pipeline's stored set of strings. If a merge of two nodes' states has left
-// several numbers for one flag, the highest counts.
-func DecodeFlags(set []string) Flags {
-	f := Flags{
-		Replay:            slices.Contains(set, FlagReplay),
-		NewFilter:         slices.Contains(set, FlagNewFilter),
-		Moved:             slices.Contains(set, FlagMoved),
-		ReconcileFails:    slices.Contains(set, FlagReconcileFails),
-		Vanished:          maxFlagValue(set, flagVanished),
-		Restored:          len(flagValues(set, flagSkipped)) > 0,
-		Skipped:           maxFlagValue(set, flagSkipped),
-		SelectionChecksum: maxFlagValue(set, flagSelection),
-		ClosesSince:       maxFlagValue(set, flagClosesSince),
-		Consoles:          flagValues(set, flagConsole),
-		Receivers:         flagValues(set, flagReceiver),
+// Apply makes the edit, which may be nil.
+func (f *Flags) Apply(edit *FlagEdit) {
+	if edit != nil {
+		setChangedFields(reflect.ValueOf(f).Elem(), reflect.ValueOf(edit.From), reflect.ValueOf(edit.To))
 	}
-	f.Faults = Faults{
-		Poll:    decodeFault(set, flagPollLasted, flagPollDetails),
-		Post:    decodeFault(set, flagPostLasted, flagPostDetails),
-		Connect: decodeFault(set, flagConnectLasted, flagConnectDetails),
+}
+
+// setChangedFields sets each field of dst in which from and to differ. Each fault counts as a field.
+func setChangedFields(dst, from, to reflect.Value) {
+	for i := range dst.NumField() {
+		if dst.Field(i).Type() == reflect.TypeFor[Faults]() {
+			setChangedFields(dst.Field(i), from.Field(i), to.Field(i))
+		} else if !reflect.DeepEqual(from.Field(i).Interface(), to.Field(i).Interface()) {
+			dst.Field(i).Set(to.Field(i))
+		}
 	}
-	if slices.Contains(set, flagPostsFail) { // it may have been stored without a duration
-		f.Faults.Post.Lasted = max(f.Faults.Post.Lasted, time.Second)
+}
+
+// Merge returns the flags of a pipeline after a node that had run alone with the flags other has
+// rejoined. Work and faults that either side knows of remain.
+func (f Flags) Merge(other Flags) Flags {
+	f.Replay = f.Replay || other.Replay
+	f.NewFilter = f.NewFilter || other.NewFilter
+	f.ReconcileFails = f.ReconcileFails || other.ReconcileFails
+	f.Restored = f.Restored || other.Restored
+	f.Vanished = max(f.Vanished, other.Vanished)
+	f.Skipped = max(f.Skipped, other.Skipped)
+	f.SelectionChecksum = cmp.Or(f.SelectionChecksum, other.SelectionChecksum)
+	f.KnownAlert = cmp.Or(f.KnownAlert, other.KnownAlert)
+	f.Consoles = Union(f.Consoles, other.Consoles)
+	f.Receivers = Union(f.Receivers, other.Receivers)
+	if other.ClosesSince.After(f.ClosesSince) {
+		f.ClosesSince = other.ClosesSince
 	}
-	if ids := flagValues(set, flagKnownAlert); len(ids) > 0 {
-		f.KnownAlert, _ = alert.ParseID(ids[0]) // valid, because Flags.encode wrote it
+	for i, fault := range f.Faults.All() {
+		if theirs := other.Faults.All()[i]; theirs.Lasted > fault.Lasted {
+			*fault = *theirs
+		}
 	}
 	return f
 }
 
-// encode returns the values of each flag by its name. A flag that is not set has no values.
-func (f Flags) encode() map[string][]string {
-	values := map[string][]string{
-		FlagReplay:         when(f.Replay, ""),
-		FlagNewFilter:      when(f.NewFilter, ""),
-		FlagMoved:          when(f.Moved, ""),
-		FlagReconcileFails: when(f.ReconcileFails, ""),
-		flagPostsFail:      when(f.Faults.Post.IsActive(), ""),
-		flagVanished:       when(f.Vanished > 0, strconv.Itoa(f.Vanished)),
-		flagSkipped:        when(f.Restored, strconv.Itoa(f.Skipped)),
-		flagSelection:      when(f.SelectionChecksum > 0, strconv.Itoa(f.SelectionChecksum)),
-		flagClosesSince:    when(f.ClosesSince > 0, strconv.Itoa(f.ClosesSince)),
-		flagKnownAlert:     when(!f.KnownAlert.IsZero(), f.KnownAlert.String()),
-		flagConsole:        f.Consoles,
-		flagReceiver:       f.Receivers,
-	}
-	f.Faults.Poll.encode(values, flagPollLasted, flagPollDetails)
-	f.Faults.Post.encode(values, flagPostLasted, flagPostDetails)
-	f.Faults.Connect.encode(values, flagConnectLasted, flagConnectDetails)
-	return values
-}
-
-// when returns the values of a flag that has at most one.
-func when(set bool, value string) []string {
-	if !set {
-		return nil
-	}
-	return []string{value}
-}
-
-// EditFlags applies edit to the flags in set, and returns the strings to add and to remove.
-// Unchanged and unknown flags are in neither list.
-func EditFlags(set []string, edit func(*Flags)) (add, remove []string) {
-	f := DecodeFlags(set)
-	before := f.encode()
-	edit(&f)
-	for name, wanted := range f.encode() {
-		if slices.Equal(wanted, before[name]) {
-			continue
-		}
-		for _, v := range wanted {
-			add = append(add, name+v)
-		}
-		for _, v := range flagValues(set, name) {
-			if !slices.Contains(wanted, v) {
-				remove = append(remove, name+v)
-			}
-		}
-	}
-	slices.Sort(add)
-	slices.Sort(remove)
-	return add, remove
-}
-
-// flagValues returns the values that set has for the named flag.
-func flagValues(set []string, name string) (all []string) {
-	for _, s := range set {
-		if v, ok := strings.CutPrefix(s, name); ok {
-			all = append(all, v)
-		}
-	}
-	return all
-}
-
-// maxFlagValue returns the highest number that set has for the named flag, or 0.
-func maxFlagValue(set []string, name string) (result int) {
-	for _, v := range flagValues(set, name) {
-		n, _ := strconv.Atoi(v) // valid, because Flags.encode wrote it
-		result = max(result, n)
-	}
-	return result
+// Union returns the elements of the lists as a new sorted set, which is nil if it is empty.
+func Union(lists ...[]string) []string {
+	all := slices.Concat(lists...)
+	slices.Sort(all)
+	return slices.Compact(all)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // benchSource shows the given number of rows once, at full speed.
@@ -93,7 +94,7 @@ func BenchmarkPipeline(b *testing.B) {
 	sink := &benchSink{left: b.N, done: done}
 	s := newState()
 	s.room = 1 << 40
-	s.sent = make(map[alert.ID]alert.Version, b.N)
+	s.sent = make(map[alert.ID]ledger.Last, b.N)
 	cfg := Defaults()
 	cfg.Name, cfg.ReconcileInterval = "default", 0
 	p := New(withRareReconciles(cfg), Deps{Source: &benchSource{rows: b.N}, Sink: sink, Ledger: &benchLedger{fakeLedger: s.ledger()}, Encoder: &benchEncoder{}})
@@ -117,7 +118,7 @@ func BenchmarkDuplicates(b *testing.B) {
 	p := New(Defaults(), Deps{Ledger: s.ledger(), Encoder: &benchEncoder{}})
 	t := newTerm(p)
 	a := alert.Alert{LastModified: time.Now()}
-	s.sent[a.ID] = a.Version()
+	s.sent[a.ID] = asSent(a.Version())
 	for b.Loop() {
 		if err := t.reader.processRow(b.Context(), &a); err != nil {
 			b.Fatal(err)

@@ -10,8 +10,8 @@
 // second queue that could be damaged.
 //
 // The order is always publish, then commit, so any event may be sent twice. That is harmless for
-// Moogsoft, which merges events with the same signature. The delivered map, which holds the last
-// delivered version of each alert, limits the duplicates to one batch per crash.
+// Moogsoft, which merges events with the same signature. The delivered map, which holds a
+// ledger.Entry for each alert, limits the duplicates to one batch per crash.
 //
 // # Reader and sender
 //
@@ -44,15 +44,14 @@
 //
 // # Which changes are sent
 //
-// The package decide determines the outcome of each row, from the inputs that reader_inputs.go
-// gathers. An alert that needs a decision when no poll returns it is read again by id
-// (reader_rereads.go). Events that wait for a pager can be withdrawn (reader_withdraw.go) and
-// reordered (pacer.go).
+// Each row goes through reader_rows.go. The reader gathers the alert's ledger.Entry and the other
+// inputs (reader_inputs.go), and decide.Policy.Decide returns an action and the next entry. All else
+// that the reader remembers of an alert is in its watch (reader_watched.go). An alert that needs a
+// decision when no poll returns it is read again by id (reader_rereads.go). Events that wait for a
+// pager can be withdrawn (reader_withdraw.go) and reordered (pacer.go).
 //
-// The delivered map also says which alerts the destination may have. The closes of those alerts are
-// sent whatever the operator's Filter says (sender_attempts.go). For a pager or chat, the map also
-// holds baselines: the states of unsent alerts that people are assumed to know
-// (reader_baselines.go).
+// The entry also says whether the destination may have the alert. Its close is then sent whatever the
+// operator's Filter says (sender_attempts.go).
 //
 // The delivered map has a size limit. The cursor stays before the oldest alert that does not fit,
 // and the last entries are reserved for new errors (reader_capacity.go).

@@ -113,7 +113,7 @@ func TestTheEchoOfOurOwnCloseIsNotSentAndAPersonsChangeRightAfterIs(t *testing.T
 			t.Errorf("alert 2 was sent %d times as open, want twice: raised, and reopened by a person", reopened)
 		}
 		if v := r.state.sent[id(1)]; v.State != 255 {
-			t.Errorf("the echo is not recorded: %v", show(v))
+			t.Errorf("the echo is not recorded: %v", show(v.Version))
 		}
 	})
 }

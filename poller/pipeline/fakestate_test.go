@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -11,33 +12,36 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/ledger"
 )
 
 // fakeState is the replicated state of one pipeline; ledgers of terms come and go.
 type fakeState struct {
-	mu      sync.Mutex
-	pos     Position
-	sent    map[alert.ID]alert.Version
-	rated   map[alert.ID]alert.Severity
-	parked  map[alert.ID]ParkedEntry
-	raised  map[string]bool
-	room    int // ids the map may hold
-	term    int
-	rewinds int
-	merged  time.Time
-	commits []Commit
-	maxPark int
-	slow    time.Duration
-	faults  int // the next so many commits fail with an error nobody knows
-	largest int // payload of a parked entry that fits; zero: any does
-	tried   int // commits of parked entries
-	count   int // versions accepted, as the replicated state counts them
+	mu          sync.Mutex
+	pos         Position
+	sent        map[alert.ID]ledger.Last
+	baselines   map[alert.ID]ledger.Baseline
+	flags       ledger.Flags
+	unconfirmed map[string]bool
+	parked      map[alert.ID]ParkedEntry
+	raised      map[string]bool
+	room        int // ids the map may hold
+	term        int
+	rewinds     int
+	merged      time.Time
+	commits     []Commit
+	maxPark     int
+	slow        time.Duration
+	faults      int // the next so many commits fail with an error nobody knows
+	largest     int // payload of a parked entry that fits; zero: any does
+	tried       int // commits of parked entries
+	count       int // versions accepted, as the replicated state counts them
 }
 
 func newState() *fakeState {
 	return &fakeState{
-		rated: map[alert.ID]alert.Severity{},
-		sent:  make(map[alert.ID]alert.Version), parked: make(map[alert.ID]ParkedEntry), raised: make(map[string]bool), room: 500_000, maxPark: 1000,
+		baselines: map[alert.ID]ledger.Baseline{}, unconfirmed: map[string]bool{},
+		sent: make(map[alert.ID]ledger.Last), parked: make(map[alert.ID]ParkedEntry), raised: make(map[string]bool), room: 500_000, maxPark: 1000,
 	}
 }
 
@@ -47,7 +51,7 @@ func (s *fakeState) rewind(to alert.Millis) {
 	defer s.mu.Unlock()
 	s.rewinds++
 	s.pos.Cursor = min(s.pos.Cursor, to)
-	maps.DeleteFunc(s.sent, func(_ alert.ID, v alert.Version) bool { return v.LastModified >= to })
+	maps.DeleteFunc(s.sent, func(_ alert.ID, v ledger.Last) bool { return v.LastModified >= to })
 }
 
 // fakeLedger is the state under one term's token.
@@ -73,52 +77,28 @@ func (l *fakeLedger) Position() Position {
 	return l.s.pos
 }
 
-func (l *fakeLedger) Sent(id alert.ID) (alert.Version, bool) {
+func (l *fakeLedger) Entry(id alert.ID) ledger.Entry {
 	l.s.mu.Lock()
 	defer l.s.mu.Unlock()
-	v, ok := l.s.sent[id]
-	return v, ok
+	return ledger.Entry{Last: l.s.sent[id], Baseline: l.s.baselines[id]}
 }
 
-func (l *fakeLedger) Severity(id alert.ID) alert.Severity {
+func (l *fakeLedger) Open() iter.Seq[ledger.Last] {
+	return func(yield func(ledger.Last) bool) {
+		l.s.mu.Lock()
+		defer l.s.mu.Unlock()
+		for _, last := range l.s.sent {
+			if last.MayBeOpen() && !yield(last) {
+				return
+			}
+		}
+	}
+}
+
+func (l *fakeLedger) Flags() ledger.Flags {
 	l.s.mu.Lock()
 	defer l.s.mu.Unlock()
-	return l.s.rated[id]
-}
-
-func (l *fakeLedger) Amend(_ context.Context, a Amendment) error {
-	s := l.s
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch {
-	case s.term != l.term:
-		return ErrTermOver
-	case a.SetBackTo != 0:
-		s.pos.Cursor, s.pos.Floor = min(s.pos.Cursor, a.SetBackTo), min(s.pos.Floor, a.SetBackTo)
-	}
-	for _, v := range a.Replaced {
-		if _, known := s.sent[v.ID]; known {
-			s.sent[v.ID] = v
-		}
-	}
-	for _, r := range a.Severities {
-		if _, known := s.sent[r.ID]; known {
-			s.rated[r.ID] = r.Severity
-		}
-	}
-	return nil
-}
-
-func (l *fakeLedger) Open() []alert.Version {
-	l.s.mu.Lock()
-	defer l.s.mu.Unlock()
-	var open []alert.Version
-	for _, v := range l.s.sent {
-		if v.State != alert.StateClosed {
-			open = append(open, v)
-		}
-	}
-	return open
+	return l.s.flags
 }
 
 func (l *fakeLedger) LastMerge() time.Time {
@@ -135,10 +115,10 @@ func (l *fakeLedger) RemainingCapacity() int {
 	return l.s.room - len(l.s.sent)
 }
 
-func (l *fakeLedger) IsRaised(kind string) bool {
+func (l *fakeLedger) Alarm(kind string) (raised, unconfirmed bool) {
 	l.s.mu.Lock()
 	defer l.s.mu.Unlock()
-	return l.s.raised[kind]
+	return l.s.raised[kind], l.s.unconfirmed[kind]
 }
 
 func (l *fakeLedger) IsParked(key alert.ID) bool {
@@ -212,8 +192,17 @@ func (l *fakeLedger) Commit(ctx context.Context, c Commit) error {
 		s.pos.Started, s.pos.Floor = true, c.Floor
 	}
 	s.pos.Cursor = max(s.pos.Cursor, c.Cursor)
+	s.pos.EvaluatedUpTo = max(s.pos.EvaluatedUpTo, c.EvaluatedUpTo)
+	if c.SetBackTo != 0 {
+		s.pos.Cursor = min(s.pos.Cursor, c.SetBackTo)
+		s.pos.Floor = min(s.pos.Floor, c.SetBackTo)
+	}
+	s.flags.Apply(c.Flags)
+	for _, b := range c.Baselines {
+		s.baselines[b.ID] = b.Baseline
+	}
 	for i, v := range slices.Concat(c.Sent, c.Handled) {
-		if old, ok := s.sent[v.ID]; !ok || v.Supersedes(old) {
+		if c.Overwrites || v.Supersedes(s.sent[v.ID]) {
 			s.sent[v.ID] = v
 			if i < len(c.Sent) {
 				s.count++
@@ -223,17 +212,23 @@ func (l *fakeLedger) Commit(ctx context.Context, c Commit) error {
 	if len(s.sent) > s.room {
 		panic("the delivered map overflows")
 	}
-	maps.DeleteFunc(s.sent, func(_ alert.ID, v alert.Version) bool {
+	maps.DeleteFunc(s.sent, func(_ alert.ID, v ledger.Last) bool {
 		return v.State == alert.StateClosed && v.LastModified < c.ForgetBefore
 	})
 	for _, p := range c.Parked {
 		s.parked[p.Key] = p
 	}
+	maps.DeleteFunc(s.baselines, func(_ alert.ID, b ledger.Baseline) bool { return b.ExpiresAt < c.ForgetBefore })
+	for _, k := range c.Unconfirmed {
+		s.unconfirmed[k] = true
+	}
 	for _, k := range c.Raised {
 		s.raised[k] = true
+		delete(s.unconfirmed, k)
 	}
 	for _, k := range c.Cleared {
 		delete(s.raised, k)
+		delete(s.unconfirmed, k)
 	}
 	c.Sent, c.Handled = slices.Clone(c.Sent), slices.Clone(c.Handled)
 	s.commits = append(s.commits, c)
@@ -245,3 +240,5 @@ func (s *fakeState) get(f func(s *fakeState)) {
 	defer s.mu.Unlock()
 	f(s)
 }
+
+func asSent(v alert.Version) ledger.Last { return ledger.Last{Version: v, Delivery: ledger.Sent} }

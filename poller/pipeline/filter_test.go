@@ -50,15 +50,21 @@ func TestTheFilterIsCountedByAlertAndNotByRow(t *testing.T) {
 }
 
 func TestTheFiltersMemoryForgetsWhatSCOMShowsNoLonger(t *testing.T) {
-	var live liveStatus
-	s := newFilterCount(30*time.Minute, &live)
-	now := time.Now()
-	for n := range 1000 {
-		s.countFiltered(id(n), now)
-		s.countFiltered(id(0), now) // shown again and again
-		now = now.Add(time.Minute)
-	}
-	if len(s.filtered) > 300 || live.filtered.Load() != 1000 {
-		t.Errorf("%d remembered, %d counted; want few, and all", len(s.filtered), live.filtered.Load())
-	}
+	bubble(t, func(t *testing.T) {
+		p := New(Defaults(), Deps{Ledger: newState().ledger()})
+		watches := &newTerm(p).reader.watched
+		filter := func(w *watch) {
+			w.seenAt = alert.MillisOf(time.Now())
+			w.filtered = true
+		}
+		for n := range 1000 {
+			watches.edit(id(n), filter)
+			watches.edit(id(0), filter) // shown again and again
+			watches.sweep()
+			<-time.After(time.Minute)
+		}
+		if counted := p.Status().Filter.Filtered; len(watches.byAlert) > 300 || counted != 1000 {
+			t.Errorf("%d remembered, %d counted; want few, and all", len(watches.byAlert), counted)
+		}
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // inFlight tracks the versions of alerts that were read from SCOM but are not yet committed to the
@@ -25,14 +26,12 @@ type inFlightEntry struct {
 	// requested is true if an operator has requested one of the versions with the send command. The
 	// alert's queued events are then never withdrawn (canceled before they are posted).
 	requested bool
-	// reopened is true if the alert was Resolved or Closed in one of these versions, and another
-	// version followed. The severity stored in the ledger may then be out of date.
-	reopened bool
+	severity  alert.Severity // ledger.Last.Severity once the newest version is committed
 	// hasUnsentUpdate is true if the first version is an update that will be committed without
 	// being sent. The alert is then already open at the destination.
 	hasUnsentUpdate bool
-	eventKinds      eventKinds // set only if Config.RemindInterval is set
-	newestBatch     uint64     // sequence number of the newest version's batch
+	eventKinds      eventKinds
+	newestBatch     uint64 // sequence number of the newest version's batch
 	// withdrawnUpTo is the sequence number of the last batch in which this alert's events are
 	// withdrawn. A withdrawn event is not posted, unless it closes or resolves the alert.
 	withdrawnUpTo uint64
@@ -78,26 +77,41 @@ func (f *inFlight) newest(id alert.ID) (alert.Version, bool) {
 
 // add registers a version that will be committed without being sent. seq is the sequence number of
 // its batch.
-func (f *inFlight) add(v alert.Version, seq uint64) { f.addEvent(v, seq, eventSummary{}, false) }
-
-// addEvent registers a version whose event is in batch seq. requested is true if an operator has
-// requested the event with the send command.
-func (f *inFlight) addEvent(v alert.Version, seq uint64, s eventSummary, requested bool) {
+func (f *inFlight) add(last ledger.Last, seq uint64) {
 	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.byAlert[last.ID] = f.entryWith(last.Version, last.Severity, seq, eventSummary{})
+}
+
+// addEvent registers an event in batch seq, and the severity that it leaves in the ledger. requested
+// is true if an operator has requested the event with the send command.
+func (f *inFlight) addEvent(e *alert.Event, severity alert.Severity, seq uint64, requested bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	entry := f.entryWith(e.Version, severity, seq, summarizeEvent(e))
+	entry.requested = entry.requested || requested
+	if e.Reminder && entry.eventKinds != someChanges {
+		entry.eventKinds = onlyReminders
+	} else {
+		entry.eventKinds = someChanges
+	}
+	f.byAlert[e.ID] = entry
+}
+
+// entryWith counts a new version, and returns its alert's new entry. The caller must hold f.mu.
+func (f *inFlight) entryWith(v alert.Version, severity alert.Severity, seq uint64, s eventSummary) inFlightEntry {
 	entry := f.byAlert[v.ID]
 	if entry.count == 0 {
 		entry.oldestTime = max(v.LastModified, s.dueAt)
 	}
-	entry.reopened = entry.reopened || entry.newest.State >= alert.StateResolved
 	entry.newest = v
+	entry.severity = severity
 	entry.newestBatch = seq
 	entry.subject = s
-	entry.requested = entry.requested || requested
 	entry.count++
 	f.versionCount++
 	f.peakCount = max(f.peakCount, f.versionCount)
-	f.byAlert[v.ID] = entry
-	f.mu.Unlock()
+	return entry
 }
 
 // setUnsentEnd records that v, which is in flight, closes or resolves an alert that is not open at
@@ -117,19 +131,6 @@ func (f *inFlight) setUnsentUpdate(id alert.ID) {
 	entry := f.byAlert[id]
 	entry.hasUnsentUpdate = true
 	f.byAlert[id] = entry
-}
-
-// recordEventKind records whether an event in flight is a reminder or a real change.
-func (f *inFlight) recordEventKind(e *alert.Event) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	entry := f.byAlert[e.ID]
-	if e.Reminder && entry.eventKinds != someChanges {
-		entry.eventKinds = onlyReminders
-	} else {
-		entry.eventKinds = someChanges
-	}
-	f.byAlert[e.ID] = entry
 }
 
 // countChangedAlerts counts the alerts that have an event in flight other than a reminder.
@@ -155,22 +156,33 @@ func (f *inFlight) withdraw(id alert.ID) {
 	}
 }
 
-// removeCommitted removes versions that have been committed to the ledger, or discarded.
-func (f *inFlight) removeCommitted(versions []alert.Version) {
+// removeCommitted removes versions that have been committed to the ledger.
+func (f *inFlight) removeCommitted(versions []ledger.Last) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for _, v := range versions {
-		entry, ok := f.byAlert[v.ID]
-		if !ok {
-			continue
-		}
-		f.versionCount--
-		entry.count--
-		if entry.count == 0 {
-			delete(f.byAlert, v.ID)
-		} else {
-			f.byAlert[v.ID] = entry
-		}
+	for i := range versions {
+		f.removeLocked(versions[i].ID)
+	}
+}
+
+// discard removes one of the alert's versions that will not be committed.
+func (f *inFlight) discard(id alert.ID) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.removeLocked(id)
+}
+
+func (f *inFlight) removeLocked(id alert.ID) {
+	entry, ok := f.byAlert[id]
+	if !ok {
+		return
+	}
+	f.versionCount--
+	entry.count--
+	if entry.count == 0 {
+		delete(f.byAlert, id)
+	} else {
+		f.byAlert[id] = entry
 	}
 }
 

@@ -1,8 +1,8 @@
 package pipeline
 
 import (
-	"maps"
 	"sync"
+	"unique"
 
 	"scomconnector/poller/alert"
 )
@@ -10,14 +10,13 @@ import (
 // mutedCounts counts the open alerts that each mute withholds. An alert counts once, even if it is
 // withheld from several destinations. The zero value is ready, and safe for concurrent use.
 type mutedCounts struct {
-	mu               sync.Mutex         // guards the fields below
+	mu               sync.Mutex
 	pipelinesByAlert map[mutedAlert]int // how many pipelines withhold each alert
-	alertsByMute     map[string]int     // number of alerts, by the mute's ID
 }
 
 // mutedAlert identifies an alert together with the mute that withholds it.
 type mutedAlert struct {
-	muteID  string
+	muteID  unique.Handle[string]
 	alertID alert.ID
 }
 
@@ -27,35 +26,25 @@ func (s *Shared) MutedCounts() map[string]int {
 	s.muted.mu.Lock()
 	defer s.muted.mu.Unlock()
 	counts := map[string]int{}
-	maps.Copy(counts, s.muted.alertsByMute)
+	for m := range s.muted.pipelinesByAlert {
+		counts[m.muteID.Value()]++
+	}
 	return counts
 }
 
-// add counts one more pipeline that withholds the alert.
-func (c *mutedCounts) add(m mutedAlert) {
+// move counts the alert under another mute, for one pipeline. The zero handle stands for no mute.
+func (c *mutedCounts) move(id alert.ID, from, to unique.Handle[string]) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.pipelinesByAlert == nil {
 		c.pipelinesByAlert = map[mutedAlert]int{}
-		c.alertsByMute = map[string]int{}
 	}
-	c.pipelinesByAlert[m]++
-	if c.pipelinesByAlert[m] == 1 {
-		c.alertsByMute[m.muteID]++
+	if m := (mutedAlert{muteID: from, alertID: id}); c.pipelinesByAlert[m] > 1 {
+		c.pipelinesByAlert[m]--
+	} else {
+		delete(c.pipelinesByAlert, m)
 	}
-}
-
-// remove undoes one call of add.
-func (c *mutedCounts) remove(m mutedAlert) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.pipelinesByAlert[m]--
-	if c.pipelinesByAlert[m] > 0 {
-		return
-	}
-	delete(c.pipelinesByAlert, m)
-	c.alertsByMute[m.muteID]--
-	if c.alertsByMute[m.muteID] == 0 {
-		delete(c.alertsByMute, m.muteID)
+	if to != (unique.Handle[string]{}) {
+		c.pipelinesByAlert[mutedAlert{muteID: to, alertID: id}]++
 	}
 }

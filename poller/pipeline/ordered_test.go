@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // fakeOrders end as those of the replicated state do: with a commit that records the alert as sent or parked.
@@ -45,7 +46,7 @@ func (o *fakeOrders) List() (ids []alert.ID) {
 	o.state.get(func(s *fakeState) {
 		for id, before := range o.all {
 			ended := slices.ContainsFunc(s.commits[before:], func(c Commit) bool {
-				return slices.ContainsFunc(c.Sent, func(v alert.Version) bool { return v.ID == id }) ||
+				return slices.ContainsFunc(c.Sent, func(v ledger.Last) bool { return v.ID == id }) ||
 					slices.ContainsFunc(c.Parked, func(p ParkedEntry) bool { return p.Version.ID == id })
 			})
 			if !ended {

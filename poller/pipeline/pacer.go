@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // The limits of the pacer's queue. Beyond them the reader waits, and further changes stay in SCOM.
@@ -27,15 +28,15 @@ type pacer struct {
 	// requestsSinceSilencing counts the requests for other events that have overtaken a waiting
 	// silencing event, that is, a resolve or an acknowledge.
 	requestsSinceSilencing int
-	severityUpdates        []alert.SeverityUpdate // these need no request, and may be committed in any order
-	waiting                []pacerItem            // in the order in which they were read
-	waitingBytes           int                    // total size of the waiting events
+	corrections            []ledger.Last // these need no request, and may overtake the waiting items
+	waiting                []pacerItem   // in the order in which they were read
+	waitingBytes           int           // total size of the waiting events
 }
 
 // pacerItem is one element of the reader's work. Exactly one field is set.
 type pacerItem struct {
 	event      *alert.Event
-	recordOnly *alert.Version
+	recordOnly *ledger.Last
 	parked     *ParkedEntry
 	result     *pollResult
 }
@@ -103,8 +104,8 @@ func (c *pacer) collect(w work) {
 		for _, v := range b.recordOnly {
 			c.waiting = append(c.waiting, pacerItem{recordOnly: &v})
 		}
-		if len(c.severityUpdates) < maxPacerItems { // bounded, because in an outage each poll repeats them
-			c.severityUpdates = append(c.severityUpdates, b.severities...)
+		if len(c.corrections) < maxPacerItems { // bounded, because in an outage each poll repeats them
+			c.corrections = append(c.corrections, b.corrections...)
 		}
 		for _, e := range b.events {
 			e.Body = bytes.Clone(e.Body)
@@ -169,8 +170,8 @@ func (c *pacer) predecessor(e *alert.Event) *alert.Event {
 // each alert. A poll result stays behind all items that were read before it.
 func (c *pacer) fillBatch(b *batch, mayPost bool) work {
 	b.reset(0)
-	b.severities = c.severityUpdates
-	c.severityUpdates = nil
+	b.corrections = c.corrections
+	c.corrections = nil
 	var next *alert.Event // the only event that may be posted; nil allows any
 	if mayPost && c.pipeline.policy.WithdrawsWaiting {
 		c.dropWithdrawn()
@@ -269,7 +270,7 @@ func (c *pacer) chooseNextEvent() *alert.Event {
 	)
 	other := cmp.Or(
 		first(func(e *alert.Event) bool {
-			return !e.Minor && !c.silences(e) && c.pipeline.known(e.ID).Last != e.AsResend()
+			return !e.Minor && !c.silences(e) && !c.isResend(e)
 		}),
 		first(func(e *alert.Event) bool { return !c.silences(e) }),
 	)
@@ -287,6 +288,12 @@ func (c *pacer) chooseNextEvent() *alert.Event {
 // silences reports whether e only resolves or acknowledges an incident.
 func (c *pacer) silences(e *alert.Event) bool {
 	return e.State >= alert.StateAcknowledged && c.pipeline.policy.Silences(e, c.pipeline.known(e.ID))
+}
+
+// isResend reports whether e only repeats a version that the destination was sent before.
+func (c *pacer) isResend(e *alert.Event) bool {
+	last := c.pipeline.known(e.ID).Last
+	return last.NeedsResend() && last.LastModified == e.LastModified
 }
 
 // isPrecaution reports whether e ends an alert that is not known to be open at the destination.

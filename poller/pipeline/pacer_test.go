@@ -109,7 +109,7 @@ func TestThePaceHidesNoOutageAndNoRefusedAlert(t *testing.T) {
 // The commit of a spared close would otherwise replace the mark which says that the destination may have the reopened alert.
 func TestAPacedBatchHasOneVersionOfAnAlert(t *testing.T) {
 	spared, reopened := alert.Version{ID: id(0), LastModified: 1, State: alert.StateClosed}, alert.Version{ID: id(0), LastModified: 2}
-	c := &pacer{pipeline: &Pipeline{cfg: Defaults()}, waiting: []pacerItem{{recordOnly: &spared}, {event: &alert.Event{Version: reopened}}}}
+	c := &pacer{pipeline: &Pipeline{cfg: Defaults()}, waiting: []pacerItem{{recordOnly: new(asSent(spared))}, {event: &alert.Event{Version: reopened}}}}
 	for _, want := range [][2]int{{1, 0}, {0, 1}} {
 		if b := c.fillBatch(&batch{}, true).batch; [2]int{len(b.recordOnly), len(b.events)} != want {
 			t.Errorf("got %d versions to record and %d events, want %v", len(b.recordOnly), len(b.events), want)

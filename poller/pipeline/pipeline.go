@@ -337,7 +337,7 @@ func (p *Pipeline) initStatus(deps Deps) {
 		s.Vanished = deps.InheritedVanished
 		s.Faults = deps.Faults.Inherit(time.Now())
 		s.DestinationUntested = s.Faults.Post.IsActive()
-		s.ReconcileFails = p.ledger.IsRaised(ledger.FlagReconcileFails)
+		s.ReconcileFails = p.ledger.Flags().ReconcileFails
 	})
 }
 
@@ -436,21 +436,21 @@ func (p *Pipeline) TryDestination() bool { return retry.Wake(p.tryDestination) }
 // committed before it returns, so a later pipeline sends the alerts if this one stops. It is safe
 // to call at any time, and has the errors of Ledger.Commit. As a person's order, it ignores mutes.
 func (p *Pipeline) ResendOpen(ctx context.Context, chosen func(alert.ID) bool) (int, error) {
-	return p.markForResend(ctx, chosen, Commit{Cleared: []string{ledger.FlagMoved}})
+	return p.markForResend(ctx, chosen, ledger.Resend)
 }
 
 // ResendAfterMove is like ResendOpen for all alerts, but each waits for the end of its mute or
 // maintenance mode. A destination whose alerts expire cannot wait.
 func (p *Pipeline) ResendAfterMove(ctx context.Context) (int, error) {
-	var c Commit
-	if !p.policy.NeedsRefresh {
-		c.Raised = []string{ledger.FlagMoved}
+	delivery := ledger.Moved
+	if p.policy.NeedsRefresh {
+		delivery = ledger.Resend
 	}
-	return p.markForResend(ctx, func(alert.ID) bool { return true }, c)
+	return p.markForResend(ctx, func(alert.ID) bool { return true }, delivery)
 }
 
-// markForResend commits c with a mark for each chosen alert that is open at the destination.
-func (p *Pipeline) markForResend(ctx context.Context, chosen func(alert.ID) bool, c Commit) (int, error) {
+// markForResend commits the given Delivery for each chosen alert that is open at the destination.
+func (p *Pipeline) markForResend(ctx context.Context, chosen func(alert.ID) bool, delivery ledger.Delivery) (int, error) {
 	select {
 	case p.commitLock <- struct{}{}:
 		defer func() { <-p.commitLock }()
@@ -458,9 +458,12 @@ func (p *Pipeline) markForResend(ctx context.Context, chosen func(alert.ID) bool
 		return 0, ctx.Err()
 	}
 
-	for _, v := range p.ledger.Open() {
-		if p.policy.IsOpen(decide.Known{Last: v, HasLast: true}) && chosen(v.ID) {
-			c.Handled = append(c.Handled, v.AsResend())
+	var c Commit
+	for last := range p.ledger.Open() {
+		if p.policy.IsOpen(last) && chosen(last.ID) {
+			mark := last.InDoubt(last.Version)
+			mark.Delivery = delivery
+			c.Handled = append(c.Handled, mark)
 		}
 	}
 	if len(c.Handled) == 0 {

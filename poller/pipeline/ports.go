@@ -3,9 +3,11 @@ package pipeline
 import (
 	"context"
 	"errors"
+	"iter"
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // Source reads alerts from SCOM. Calls may be concurrent, and block until ctx ends or the Source's
@@ -90,7 +92,7 @@ type Encoder interface {
 }
 
 // Ledger is one pipeline's part of the replicated state. Above all it holds the cursor, and the
-// delivered map, which has the last delivered version of each alert.
+// delivered map, which has an entry for each alert.
 //
 // A Ledger is valid only for the term of leadership in which it was created, and until an operator
 // moves the cursor back (a rewind). Commit fails with ErrTermOver once the term is over, and with
@@ -99,16 +101,13 @@ type Encoder interface {
 type Ledger interface {
 	// Position returns how far the pipeline has delivered.
 	Position() Position
-	// Sent returns the alert's entry in the delivered map: the newest delivered version that is
-	// still remembered, or a mark, which is a special version with a meaning such as "send again"
-	// (alert.Version.AsResend).
-	Sent(id alert.ID) (alert.Version, bool)
-	// Severity returns the severity that the alert must exceed to count as more severe, if an
-	// Amendment has stored one.
-	Severity(id alert.ID) alert.Severity
-	// Open returns a copy of the versions of all alerts that were sent and have not been closed
-	// since.
-	Open() []alert.Version
+	// Entry returns the alert's entry in the delivered map, or the zero value.
+	Entry(id alert.ID) ledger.Entry
+	// Open yields the versions in the delivered map that are not closed. The loop must not use the
+	// Ledger.
+	Open() iter.Seq[ledger.Last]
+	// Flags returns the pipeline's flags, whose lists must not be changed.
+	Flags() ledger.Flags
 	// LastDataLoss returns when data may last have been lost, by a node's clock. The delivered map
 	// may be missing alerts that were delivered before then.
 	LastDataLoss() time.Time
@@ -117,8 +116,9 @@ type Ledger interface {
 	LastMerge() time.Time
 	// RemainingCapacity is how many more ids fit into the delivered map.
 	RemainingCapacity() int
-	// IsRaised reports whether the alarm or stored flag of this kind is raised and not yet cleared.
-	IsRaised(kind string) bool
+	// Alarm reports whether the alarm of this kind is raised and not yet cleared, and whether a post
+	// that raises or clears it has begun without a known result.
+	Alarm(kind string) (raised, unconfirmed bool)
 	// IsParked reports whether an entry with this key is already parked, that is, set aside for an
 	// operator.
 	IsParked(key alert.ID) bool
@@ -127,8 +127,6 @@ type Ledger interface {
 	// Commit applies one update. A large update is stored in several steps with the cursor last, so
 	// a failure may leave the earlier steps applied. Its errors are listed below.
 	Commit(ctx context.Context, c Commit) error
-	// Amend commits an Amendment. It returns the errors of Commit.
-	Amend(ctx context.Context, a Amendment) error
 	// Unpark removes the parked entries of these versions and of older ones. It is cheap if there
 	// are none, and returns the errors of Commit.
 	Unpark(ctx context.Context, delivered []alert.Version) error
@@ -180,12 +178,16 @@ var (
 type Position struct {
 	// Started is false for a pipeline that has never finished its first read.
 	Started bool
-	// Cursor is the time, by SCOM's clock, up to which all changes are delivered. Only an Amendment
+	// Cursor is the time, by SCOM's clock, up to which all changes are delivered. Only Commit.SetBackTo
 	// or a rewind moves it back, and a rewind stops the pipeline.
 	Cursor alert.Millis
 	// Floor excludes alerts that were last modified before it (see FirstStartNow). Zero excludes
 	// nothing.
 	Floor alert.Millis
+	// EvaluatedUpTo is when the newest alert was raised that the Filter could exclude only after the
+	// lookup of its rule. The next leader needs it to know which alerts are new, because the cursor
+	// lags too far behind.
+	EvaluatedUpTo alert.Millis
 	// Rewound is set once an operator has moved the cursor back.
 	Rewound bool
 }
@@ -195,25 +197,25 @@ type Commit struct {
 	FirstReadDone bool         // the first read is complete
 	Cursor        alert.Millis // the new cursor; ignored if it is zero or before the current one
 	Floor         alert.Millis // see Position.Floor; used only with FirstReadDone
-	// ForgetBefore allows the delivered map to drop closed versions last modified before it.
-	ForgetBefore alert.Millis
-	Sent         []alert.Version // versions that the destination has accepted
-	// Handled are versions that enter the delivered map like Sent, but do not count as delivered.
-	// They are parked, need no post, or were sent as reminders. Marks (see Ledger.Sent) and the
-	// entries of package stored are also committed this way.
-	Handled []alert.Version
-	Parked  []ParkedEntry
-	// Raised and Cleared are the kinds of the alarms whose raise or clear was sent, and of the
-	// stored flags to set or remove.
-	Raised, Cleared []string
-}
+	EvaluatedUpTo alert.Millis // see Position.EvaluatedUpTo; ignored if it is before the current one
+	SetBackTo     alert.Millis // lowers the times of the Position to this time, unless it is zero
 
-// Amendment makes the changes to the Ledger that a Commit cannot make. Alerts that are not in the
-// delivered map are ignored.
-type Amendment struct {
-	SetBackTo  alert.Millis    // lowers Position.Cursor and Position.Floor to this time, unless it is zero
-	Replaced   []alert.Version // these replace the stored versions, even newer ones
-	Severities []alert.SeverityUpdate
+	Sent []ledger.Last // versions that the destination has accepted
+	// Handled are versions that enter the delivered map like Sent, but do not count as delivered.
+	// They are parked, need no post, were sent as reminders, or are marks (see package decide).
+	Handled []ledger.Last
+	// Overwrites makes the versions replace even newer ones. Alerts without a version are then ignored.
+	Overwrites bool
+	Baselines  []ledger.BaselineUpdate
+	// ForgetBefore allows the delivered map to drop the closed versions that were last modified before
+	// it, and the baselines that have expired by then.
+	ForgetBefore alert.Millis
+	Parked       []ParkedEntry
+
+	// Raised and Cleared are the kinds of the alarms whose raise or clear was sent. Unconfirmed are
+	// those whose raise or clear is about to be sent.
+	Raised, Cleared, Unconfirmed []string
+	Flags                        *ledger.FlagEdit // may be nil
 }
 
 // ParkedEntry is an event or row that the pipeline has given up delivering. It is kept for an

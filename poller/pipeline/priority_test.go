@@ -51,8 +51,8 @@ func TestAPagerIsNotPagedForAStormThatHasEnded(t *testing.T) {
 					t.Errorf("%s was triggered after its close", x.v.ID)
 				}
 			}
-			if s, requests := r.p.Status(), len(r.lam.taken()); requests > 50 || s.Undelivered > 0 || len(r.state.ledgerOf().Open()) != 1 {
-				t.Errorf("got %d requests, %d open alerts and %+v", requests, len(r.state.ledgerOf().Open()), s)
+			if s, requests := r.p.Status(), len(r.lam.taken()); requests > 50 || s.Undelivered > 0 || len(slices.Collect(r.state.ledgerOf().Open())) != 1 {
+				t.Errorf("got %d requests, %d open alerts and %+v", requests, len(slices.Collect(r.state.ledgerOf().Open())), s)
 			}
 			r.end()
 		})
@@ -156,9 +156,13 @@ func TestOnlyARiseAboveTheHighestSeverityIsSent(t *testing.T) {
 				r.begin()
 				set(0, alert.Warning)
 				set(1, alert.Warning)
-				r.state.get(func(s *fakeState) { clear(s.rated) }) // as in data of the second format
-				set(1, alert.Error)                                // nothing says what it had
-				r.pass(2 * time.Minute)                            // a reconcile records the severities
+				r.state.get(func(s *fakeState) { // as in data of the second format
+					for id, last := range s.sent {
+						s.sent[id] = asSent(last.Version)
+					}
+				})
+				set(1, alert.Error)     // nothing says what it had
+				r.pass(2 * time.Minute) // a reconcile records the severities
 				set(0, alert.Error, alert.Warning, alert.Error)
 				r.end()
 				r.wantStates(1, 0)
@@ -205,11 +209,11 @@ func TestPeopleHearOnlyNews(t *testing.T) {
 					}
 					r.scom.put(a, 0)
 					r.pass(5 * time.Second)
-					r.state.get(func(s *fakeState) { s.raised[ledger.FlagReplay] = c.replay })
+					r.state.get(func(s *fakeState) { s.flags.Replay = c.replay })
 					r.restart()
 					r.pass(3 * time.Minute)
 					r.end()
-					if r.wantStates(0, want...); r.state.raised[ledger.FlagReplay] {
+					if r.wantStates(0, want...); r.state.flags.Replay {
 						t.Error("the flag of the rewind stays")
 					}
 				})
@@ -230,7 +234,7 @@ func TestAnEndIsSentIfAMergeOpensItsAlertBeforeItIsRecorded(t *testing.T) {
 		r.setRaised(2, alert.StateClosed, added)
 		r.setRaised(3, 0, added)
 		r.pass(20 * time.Second) // the end was found needless, and waits for the post of alert 3
-		if err := r.p.ledger.Commit(t.Context(), Commit{Handled: []alert.Version{opened}}); err != nil {
+		if err := r.p.ledger.Commit(t.Context(), Commit{Handled: []ledger.Last{asSent(opened)}}); err != nil {
 			t.Fatal(err)
 		}
 		r.pass(2 * time.Minute)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // batchCount is the number of batches per pipeline: one being filled, one waiting, and one being
@@ -14,15 +15,16 @@ const batchCount = 3
 // batch holds encoded events, and other entries that the sender commits with them. Its buffers are
 // reused.
 type batch struct {
-	seq        uint64          // sequence number, starting at 1
-	readAt     alert.Millis    // when its first alert was read, by this node's clock
-	buf        []byte          // the encoded events, back to back
-	events     []alert.Event   // each Body is nil until the method seal runs, because buf may still move
-	bodyEnds   []int           // offset in buf at which each event ends
-	recordOnly []alert.Version // versions to commit without sending them
+	seq        uint64        // sequence number, starting at 1
+	readAt     alert.Millis  // when its first alert was read, by this node's clock
+	buf        []byte        // the encoded events, back to back
+	events     []alert.Event // each Body is nil until the method seal runs, because buf may still move
+	bodyEnds   []int         // offset in buf at which each event ends
+	recordOnly []ledger.Last // versions to commit without sending them
 	// parked holds the rows that cannot be delivered, and are stored for an operator instead.
-	parked     []ParkedEntry
-	severities []alert.SeverityUpdate // severities to store for sent alerts that have none stored yet
+	parked []ParkedEntry
+	// corrections change the other fields of versions that are committed already. They are not in flight.
+	corrections []ledger.Last
 }
 
 func (b *batch) reset(seq uint64) {
@@ -34,11 +36,11 @@ func (b *batch) reset(seq uint64) {
 	b.bodyEnds = b.bodyEnds[:0]
 	b.recordOnly = b.recordOnly[:0]
 	b.parked = b.parked[:0]
-	b.severities = b.severities[:0]
+	b.corrections = b.corrections[:0]
 }
 
 func (b *batch) empty() bool {
-	return len(b.events)+len(b.recordOnly)+len(b.parked)+len(b.severities) == 0
+	return len(b.events)+len(b.recordOnly)+len(b.parked)+len(b.corrections) == 0
 }
 
 // size returns the number of bytes that the events need in a request, including one comma each.

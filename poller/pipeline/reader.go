@@ -9,7 +9,6 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
-	"scomconnector/poller/ledger"
 	"scomconnector/poller/share"
 	"scomconnector/poller/window"
 )
@@ -18,8 +17,8 @@ import (
 // each returned row (processRow), and passes the resulting events to the sender in batches
 // (batcher).
 //
-// The "delivered map" is the part of the ledger (the replicated state) that holds the newest
-// committed version of each alert. A "reconcile" is the periodic comparison of SCOM's open alerts
+// The "delivered map" is the part of the ledger (the replicated state) that holds the committed
+// ledger.Entry of each alert. A "reconcile" is the periodic comparison of SCOM's open alerts
 // with the alerts that were sent.
 //
 // A reader is not safe for concurrent use: all methods run on the goroutine that calls run.
@@ -36,21 +35,18 @@ type reader struct {
 	start    readStart      // where and when this pipeline began to read
 
 	// Memory of alerts and pending work, which lasts as long as the pipeline.
-	repeats      *repeatDetector            // detects changes of only the repeat count; nil if those are sent too
-	reconciler   *reconciler                // compares all open alerts with the sent alerts
-	capacity     capacity                   // free space in the delivered map
-	sendRequests sendRequests               // alerts that an operator has requested with the send command
-	overflow     overflow                   // closed alerts, kept here so that a full delivered map can drop them
-	lateRows     lateRows                   // counts rows that SCOM returns long after their timestamp
-	filterCount  *filterCount               // counts the alerts that the Filter passes or excludes
-	identities   identities                 // how the destination identifies each open alert
-	rereads      rereads                    // alerts that must be read again by ID
-	reminders    reminders                  // schedules the repeated sending of alerts whose fault lasts
-	lookups      lookups                    // pending fetches of the rules and monitors of alerts
-	skipped      skippedAlerts              // open alerts that are not sent because they are old or acknowledged
-	muted        mutedAlerts                // open alerts that a mute withholds
-	newBaselines map[alert.ID]alert.Version // uncommitted entries of reader_baselines.go, by key
-	lastDataLoss alert.Millis               // Ledger.LastDataLoss, converted to SCOM's clock
+	watched      watched         // what is remembered of each alert
+	repeats      *repeatDetector // detects changes of only the repeat count; nil if those are sent too
+	reconciler   *reconciler     // compares all open alerts with the sent alerts
+	capacity     capacity        // free space in the delivered map
+	sendRequests sendRequests    // alerts that an operator has requested with the send command
+	overflow     overflow        // lets a full delivered map drop closed alerts
+	lateRows     lateRows        // counts rows that SCOM returns long after their timestamp
+	rereads      rereads         // alerts that must be read again by ID
+	reminders    reminders       // schedules the repeated sending of alerts whose fault lasts
+	lookups      lookups         // pending fetches of the rules and monitors of alerts
+	newBaselines newBaselines    // baselines that are not committed yet
+	lastDataLoss alert.Millis    // Ledger.LastDataLoss, converted to SCOM's clock
 	// keptEarlierDecision is true if a row was skipped because SCOM's list of computers was
 	// unavailable (see keepsEarlierDecision). A reconcile must evaluate that row later.
 	keptEarlierDecision bool
@@ -69,10 +65,9 @@ type reader struct {
 	maxClockLead time.Duration
 	hostStatus   *alert.HostStatus // state of SCOM's list of computers at the last poll; nil before the first
 
-	// State of the current run of failed polls, the current query, and the current row.
-	retries    retryState
-	query      queryState
-	noWorkflow bool // the current row is sent without the fields of its rule or monitor
+	// State of the current run of failed polls, and of the current query.
+	retries retryState
+	query   queryState
 }
 
 // newReader returns a reader that resumes at the pipeline's committed reading position.
@@ -84,33 +79,30 @@ func newReader(p *Pipeline, c *clock, f *inFlight, q *queue, g *gate) *reader {
 		inFlight: f,
 		counters: p.metrics.rowCounters(p.cfg.Stream),
 	}
-	r.batcher = &batcher{pipeline: p, log: r.log, inFlight: f, queue: q, gate: g, skipped: &r.skipped}
+	r.batcher = &batcher{pipeline: p, log: r.log, inFlight: f, queue: q, gate: g}
 	r.capacity = capacity{pipeline: p, log: r.log, clock: c, inFlight: f}
-	r.identities = identities{pipeline: p, byAlert: map[alert.ID]string{}}
+	r.watched = watched{pipeline: p, byAlert: map[alert.ID]*watch{}}
 
 	cfg := p.cfg
 	pos := p.ledger.Position()
 	r.window = newWindow(cfg, pos)
 	r.start = readStart{
 		earliestRead:     r.window.EarliestRead(),
-		evaluatedUpTo:    max(pos.Cursor, p.known(ledger.EvaluatedUpToKey).Last.LastModified),
+		evaluatedUpTo:    max(pos.Cursor, pos.EvaluatedUpTo),
 		startedAt:        time.Now(),
 		rewound:          pos.Rewound,
-		isReplay:         p.ledger.IsRaised(ledger.FlagReplay),
+		isReplay:         p.ledger.Flags().Replay,
 		resumed:          pos.Started,
-		selectionChanged: p.ledger.IsRaised(ledger.FlagNewFilter),
+		selectionChanged: p.ledger.Flags().NewFilter,
 	}
 
-	r.lookups.byAlert = map[alert.ID]*lookup{}
 	r.lookups.callDone = make(chan struct{}, 1)
 	r.reminders = newReminders(cfg)
-	r.muted = mutedAlerts{counts: &p.shared.muted, byAlert: map[alert.ID]mutedEntry{}}
 	r.rereads.idsPerQuery = retry.NewQuerySize(alert.MaxQueryIDs)
 	r.member = share.NewMember(&p.shared.budget, p.sharing, sharedReader{Source: p.source, pipeline: p, queue: q})
 	if !p.cfg.SendRepeatCounts {
 		r.repeats = newRepeatDetector(!pos.Started)
 	}
-	r.filterCount = newFilterCount(p.cfg.ReconcileInterval, &p.live)
 	r.reconciler = newReconciler(p, r.log, f, r.window.Position(), r.window.EarliestRead())
 	return r
 }
@@ -135,7 +127,7 @@ func (r *reader) run(ctx context.Context) {
 	defer r.lookups.calls.Wait()
 	defer r.reconciler.vanished.searches.Wait()
 	defer r.member.Leave()
-	defer r.muted.clear()
+	defer r.watched.unmuteAll()
 	for r.waitForDestination(ctx) {
 		// Subscribe to operators' send requests before the step, so that a request that arrives
 		// during the step ends the following sleep.
@@ -235,8 +227,7 @@ func (r *reader) reconcileStep(ctx context.Context) {
 // finishReconcile ends a reconcile after its last query, and closes the alerts that have vanished
 // from SCOM.
 func (r *reader) finishReconcile(ctx context.Context, pass *reconcilePass) {
-	r.skipped.forgetUnseenSince(pass.startedAt)
-	r.muted.forgetUnseenSince(pass.startedAt)
+	r.watched.uncountUnseenSince(pass.startedAt)
 	r.reportLookups()
 	if err := r.closeVanished(ctx, pass); err != nil { // the next pass finds the remaining alerts again
 		r.log.Debug("not all vanished alerts are closed yet", "error", err)

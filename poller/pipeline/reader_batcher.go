@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/share"
 )
 
@@ -33,10 +34,6 @@ type batcher struct {
 	inFlight *inFlight
 	queue    *queue
 	gate     *gate // shut while the sender cannot accept events
-	// skipped holds the open alerts that are not sent because they are old or acknowledged. Each
-	// flush reports their number in the status. That number may be one too low during processRow,
-	// which removes the row's alert from skipped and may add it again.
-	skipped *skippedAlerts
 
 	current       *batch        // the batch being filled, or nil
 	seq           uint64        // sequence number of the newest batch
@@ -121,9 +118,6 @@ func (b *batcher) flushIfFull(ctx context.Context, limit share.BatchSize) error 
 // sender commits the result's cursor after the batch is delivered. flush fails only if ctx is
 // canceled.
 func (b *batcher) flush(ctx context.Context, result *pollResult) error {
-	b.pipeline.live.skipped.Store(int64(len(b.skipped.older)))
-	b.pipeline.live.acknowledged.Store(int64(len(b.skipped.acknowledged)))
-
 	// If the sender has not picked up the previous poll yet, keep the batch open for the next
 	// poll's rows. If every poll used up a batch, a slow destination would block the reader. The
 	// reader would then lag behind the other pipelines, and could never share a query with them
@@ -152,21 +146,21 @@ func (b *batcher) flush(ctx context.Context, result *pollResult) error {
 
 // addRecordOnly adds a version that is committed to the delivered map (each alert's last handled
 // version) without being sent.
-func (b *batcher) addRecordOnly(ctx context.Context, v alert.Version) error {
+func (b *batcher) addRecordOnly(ctx context.Context, last ledger.Last) error {
 	if err := b.ensureBatch(ctx); err != nil {
 		return err
 	}
-	b.current.recordOnly = append(b.current.recordOnly, v)
-	b.inFlight.add(v, b.current.seq)
+	b.current.recordOnly = append(b.current.recordOnly, last)
+	b.inFlight.add(last, b.current.seq)
 	return nil
 }
 
-// addSeverityUpdate adds a severity to store in the alert's entry of the delivered map.
-func (b *batcher) addSeverityUpdate(ctx context.Context, update alert.SeverityUpdate) error {
+// addCorrection adds a new Severity or Repeat for a version that is committed already.
+func (b *batcher) addCorrection(ctx context.Context, last ledger.Last) error {
 	if err := b.ensureBatch(ctx); err != nil {
 		return err
 	}
-	b.current.severities = append(b.current.severities, update)
+	b.current.corrections = append(b.current.corrections, last)
 	return nil
 }
 
@@ -187,7 +181,7 @@ func (b *batcher) park(ctx context.Context, counter prometheus.Counter, entry Pa
 	entry.Payload = append([]byte(nil), entry.Payload[:min(len(entry.Payload), maxParkedPayload)]...)
 	b.current.parked = append(b.current.parked, entry)
 	if entry.Version.LastModified != 0 {
-		b.inFlight.add(entry.Version, b.current.seq)
+		b.inFlight.add(b.pipeline.known(entry.Version.ID).Last.With(entry.Version, ledger.Sent), b.current.seq)
 	}
 	if len(b.current.parked) >= maxParkedPerBatch {
 		return b.flush(ctx, nil)

@@ -2,7 +2,6 @@ package pipeline
 
 import (
 	"cmp"
-	"maps"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -36,19 +35,20 @@ type capacity struct {
 //
 // Known limit: if the map fills up during a new destination's first read of all open alerts, every
 // poll repeats that long read, which delays new errors.
-func (c *capacity) admit(a *alert.Alert, v alert.Version, queryStart time.Time) bool {
+func (c *capacity) admit(a *alert.Alert, queryStart time.Time) bool {
 	// Try the unreserved entries first. That avoids reading the clock for each row of a large
 	// backlog.
 	if c.reserveKeepingFree(c.pipeline.cfg.ReservedForErrors) {
 		return true
 	}
+	modified := alert.MillisOf(a.LastModified)
 	isEvent := c.pipeline.cfg.Stream == StreamEvents
 	isNewError := a.Severity == alert.Error && !a.Closed() &&
-		cmp.Or(c.clock.now(), alert.MillisOf(queryStart)).Sub(v.LastModified) <= maxNewErrorAge
+		cmp.Or(c.clock.now(), alert.MillisOf(queryStart)).Sub(modified) <= maxNewErrorAge
 	if (isEvent || isNewError) && c.reserve() {
 		return true
 	}
-	c.oldestOverflow = alert.Oldest(c.oldestOverflow, v.LastModified)
+	c.oldestOverflow = alert.Oldest(c.oldestOverflow, modified)
 	c.full = c.full || c.free <= 0
 	return false
 }
@@ -77,44 +77,35 @@ func (c *capacity) reserveKeepingFree(minFree int) bool {
 // would never free its entry.
 //
 // The map keeps closed versions so that they are not sent again when a poll returns them. While the
-// map is full, overflow takes over that task in memory, and the map may forget them. After a crash,
+// map is full, the watches take over that task, and the map may forget them. After a crash,
 // those closes are sent once more. The zero value is inactive.
 type overflow struct {
-	active bool                       // some rows do not fit into the delivered map
-	closed map[alert.ID]alert.Version // each is kept until no poll can return it any more
+	active bool // some rows do not fit into the delivered map
 }
-
-// maxOverflowEntries limits overflow.closed, just as the delivered map is limited.
-const maxOverflowEntries = 500_000
 
 // forgetMargin is a safety margin for the time before which closed alerts are forgotten. It is
 // needed because the delivered map forgets them in steps of ten seconds.
 const forgetMargin = 11 * time.Second
 
-// remember keeps a closed version in memory while the delivered map is full.
-func (c *overflow) remember(v alert.Version) {
-	if c.active && v.State == alert.StateClosed && len(c.closed) < maxOverflowEntries {
-		c.closed[v.ID] = v
+// remember keeps a handled close in its watch while the delivered map is full.
+func (c *overflow) remember(row *row) {
+	if c.active && row.Closed() {
+		row.watch.closedAt = alert.MillisOf(row.LastModified)
+		row.watch.closeHidden = false
 	}
 }
 
 // onResponse handles a complete response. It returns the time up to which the delivered map may
 // forget closed alerts, or zero. oldestOverflow is the time of the oldest row that did not fit, or
-// zero. Later full reads begin at earliestRead.
-func (c *overflow) onResponse(kind window.Kind, oldestOverflow, newest, earliestRead alert.Millis) alert.Millis {
+// zero.
+func (c *overflow) onResponse(kind window.Kind, oldestOverflow, newest alert.Millis, watches *watched) alert.Millis {
 	switch {
 	case kind == window.KindFast:
 	case oldestOverflow == 0:
 		c.active = false
-		maps.DeleteFunc(c.closed, func(_ alert.ID, v alert.Version) bool {
-			return v.LastModified.Add(forgetMargin) < earliestRead
-		})
-	case !c.active: // the next full read fills c.closed
+	case !c.active: // the next full read remembers the closes
 		c.active = true
-		if c.closed == nil {
-			c.closed = make(map[alert.ID]alert.Version)
-		}
-	case len(c.closed) < maxOverflowEntries:
+	case !watches.isFull():
 		return newest.Add(forgetMargin) // the delivered map has nothing newer yet
 	}
 	return 0

@@ -41,6 +41,7 @@ func (r *reader) syncClock(resp alert.Response) (setBack bool) {
 	newCursor, guessed := r.window.FollowClock(resp.ServerDate, r.query.start, now)
 	if newCursor != 0 {
 		r.pipeline.setBacks.add(newCursor)
+		r.lookups.evaluatedUpTo = min(r.lookups.evaluatedUpTo, newCursor)
 		r.log.Warn("the cursor was ahead of the console's clock, and is set back",
 			"console", resp.Console, "from", oldCursor.String(), "to", newCursor.String())
 	}

@@ -6,99 +6,120 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
+	"scomconnector/poller/ledger"
 )
 
 // encodeEvent encodes the alert in the destination's format and appends the event to the current
 // batch, which must exist. An alert that cannot be encoded is parked, that is, stored for an
 // operator.
-func (r *reader) encodeEvent(ctx context.Context, a *alert.Alert, known decide.Known) error {
-	row := a
-	if known.ReminderDue {
-		row = new(*a) // copy the alert, because other pipelines may share it
-		row.RemindedAt = r.scomNow().Time()
+func (r *reader) encodeEvent(ctx context.Context, row *row) error {
+	a := row.Alert
+	if row.decision.Reminder.IsSent() {
+		a = new(*a) // copy the alert, because other pipelines may share it
+		a.RemindedAt = r.scomNow().Time()
 	}
-	buf, err := r.pipeline.encoder.Append(r.batcher.buffer(), row)
+	buf, err := r.pipeline.encoder.Append(r.batcher.buffer(), a)
 	if err != nil {
-		return r.parkUnencodable(ctx, a, a.Version(), err)
+		return r.parkUnencodable(ctx, row, err)
 	}
-	r.identities.replace(a)
-	r.repeats.remember(a)
-	return r.appendEvent(ctx, buf, a, known)
+	r.replaceIdentity(row)
+	r.repeats.remember(row)
+	if err := r.appendEvent(ctx, buf, row); err != nil {
+		return err
+	}
+	r.updateReminder(row)
+	return r.batcher.flushIfFull(ctx, r.member.BatchSize())
 }
 
-// appendEvent adds an encoded event to the current batch, and flushes the batch when it is full.
-// buf must be the result of batcher.buffer with the event appended. known is the alert's earlier
-// state. It is the zero value for an alert that has vanished from SCOM, or that an operator has
-// requested.
-func (r *reader) appendEvent(ctx context.Context, buf []byte, a *alert.Alert, known decide.Known) error {
-	v := a.Version()
-	facts := r.collectFacts(a, r.batcher.appendedBody(buf), known)
-	event, err := r.batcher.addEvent(ctx, buf, v, facts)
+// appendEvent adds an encoded event to the current batch. buf must be the result of batcher.buffer
+// with the event appended.
+func (r *reader) appendEvent(ctx context.Context, buf []byte, row *row) error {
+	facts := r.collectFacts(row, r.batcher.appendedBody(buf))
+	event, err := r.batcher.addEvent(ctx, buf, row.Version(), facts)
 	if err != nil {
 		return err
 	}
 
-	_, requested := r.sendRequests.querying[a.ID]
-	r.annotateEvent(event, a, known, requested)
-	r.trackEvent(event, requested)
-	return r.batcher.flushIfFull(ctx, r.member.BatchSize())
+	_, requested := r.sendRequests.querying[row.ID]
+	r.annotateEvent(event, row, requested)
+	if !event.Reminder {
+		r.pipeline.live.read.Add(1)
+	}
+	r.inFlight.addEvent(event, row.next.Last.Severity, r.batcher.currentSeq(), requested)
+	r.overflow.remember(row)
+	return nil
 }
 
 // collectFacts returns the details that accompany an event: the alert's severity, and data for the
 // local history, which the trace command shows. It also measures how late SCOM returned the row.
 // body is the encoded event.
-func (r *reader) collectFacts(a *alert.Alert, body []byte, known decide.Known) alert.Facts {
-	facts := r.pipeline.record.Facts(a)
+func (r *reader) collectFacts(row *row, body []byte) alert.Facts {
+	facts := r.pipeline.record.Facts(row.Alert)
 	if r.pipeline.hasRecord {
-		facts.Vanished = a.Name == groomedAlertName
+		facts.Vanished = row.Name == groomedAlertName
 		facts.EventSeverity = r.pipeline.encoder.SeverityIn(body)
 	}
-	facts.Severity = a.Severity
-	if !known.ReminderDue {
-		facts.Lateness = r.measureLateness(a.Version(), known.Last)
+	facts.Severity = row.Severity
+	if !row.decision.Reminder.IsSent() {
+		facts.Lateness = r.measureLateness(row)
 	}
-	facts.NoWorkflow = r.noWorkflow && !facts.Vanished
+	facts.NoWorkflow = row.noWorkflow
 	return facts
 }
 
 // annotateEvent sets the fields of a new event that the sender and the pacer (its rate-limiting
 // queue) need. requested is true if an operator has requested the event with the send command.
-func (r *reader) annotateEvent(event *alert.Event, a *alert.Alert, known decide.Known, requested bool) {
+func (r *reader) annotateEvent(event *alert.Event, row *row, requested bool) {
 	policy := &r.pipeline.policy
-	// Delivery lag is measured from DueAt, so that an intended delay (HoldSeconds or a mute) does
-	// not count as lag.
-	event.DueAt = max(policy.HoldEnd(a, &r.query.times), r.window.Position().Floor)
-	if !policy.IsOpen(known) {
-		event.DueAt = max(event.DueAt, r.muteEndedAt(a))
+	event.Reminder = row.decision.Reminder.IsSent()
+	event.Repeat = row.next.Last.Repeat
+	event.DueAt = r.dueAt(row)
+	event.IsLogEntry = r.pipeline.cfg.Stream == StreamEvents
+	switch ends := policy.IsEndState(event.State); {
+	case !ends && !requested:
+		policy.AnnotateOpen(event, row.known)
+	case ends && !event.IsLogEntry:
+		policy.AnnotateClose(event, row.Alert, r.knownForClose(row.ID), &r.query.times)
 	}
-	if !requested && !policy.IsEndState(event.State) {
-		policy.AnnotateOpen(event, known)
-	}
-	r.markClose(event, a)
 	if policy.WithdrawsWaiting {
 		event.Requested = requested
 		event.Batch = r.batcher.currentSeq()
 	}
 	if policy.IsPager {
-		identity := cmp.Or(r.identities.byAlert[a.ID], r.pipeline.encoder.Identity(a))
+		identity := cmp.Or(row.watch.sentOrZero().identity, r.pipeline.encoder.Identity(row.Alert))
 		event.Key = r.pipeline.encoder.Key(identity)
-	}
-	if event.Reminder {
-		event.DueAt = r.scomNow()
 	}
 }
 
-// trackEvent counts an event of the current batch as read, and registers it as in flight.
-func (r *reader) trackEvent(event *alert.Event, requested bool) {
-	if !event.Reminder {
-		r.pipeline.live.read.Add(1)
+// dueAt returns the time from which an event's delivery lag is measured, so that an intended delay
+// (HoldSeconds or a mute) does not count as lag.
+func (r *reader) dueAt(row *row) alert.Millis {
+	if row.decision.Reminder.IsSent() {
+		return r.scomNow()
 	}
-	r.inFlight.addEvent(event.Version, r.batcher.currentSeq(), summarizeEvent(event), requested)
-	if r.pipeline.policy.RemindInterval > 0 {
-		r.inFlight.recordEventKind(event)
-		delete(r.reminders.pendingSince, event.ID)
+	due := max(r.pipeline.policy.HoldEnd(row.Alert, &r.query.times), r.window.Position().Floor)
+	if r.pipeline.policy.IsOpen(row.known.Last) {
+		return due
 	}
-	r.overflow.remember(event.Version)
+	if mute := r.query.mutes.lastPeriod(row.Alert, r.query.start); mute.ID != "" && !mute.End.After(r.query.start) {
+		return max(due, r.clock.at(mute.End))
+	}
+	return due
+}
+
+// knownForClose returns what the destination may have of an alert that ends. Unlike row.known, it
+// includes a withdrawn version, which may have been posted all the same.
+func (r *reader) knownForClose(id alert.ID) (known decide.Known) {
+	if v, pending := r.inFlight.newest(id); pending {
+		known.Last = ledger.Last{Version: v, Delivery: ledger.Sent}
+		known.InFlight = true
+		return known
+	}
+	known = r.pipeline.known(id)
+	if r.pipeline.policy.IsOpen(known.Last) {
+		return r.pipeline.withParked(known)
+	}
+	return known
 }
 
 // closeVanished sends a close for each delivered alert that SCOM no longer returns, once
@@ -109,29 +130,42 @@ func (r *reader) closeVanished(ctx context.Context, p *reconcilePass) error {
 	vanished := r.reconciler.vanished
 	var manual []alert.Version
 	gone := vanished.selectForClosing(p)
-	vanished.searchTitles(ctx, r.identities.byAlert)
+	vanished.searchTitles(ctx, &r.watched)
 	for _, v := range gone {
 		if !vanished.isCurrent(v) {
 			delete(vanished.absent, v.ID)
 			continue
 		}
-		if err := r.batcher.ensureBatch(ctx); err != nil {
+		var closed bool
+		var err error
+		r.watched.edit(v.ID, func(w *watch) { closed, err = r.closeVanishedAlert(ctx, v, w) })
+		if err != nil {
 			return err
 		}
-		a := vanishedAlertClose(v)
-		identity := cmp.Or(r.identities.byAlert[v.ID], vanished.identityFromTitle(v))
-		if buf, ok := r.pipeline.encoder.AppendVanished(r.batcher.buffer(), a, identity); ok {
-			r.log.Info("closing an alert that SCOM no longer shows", "alert", v.ID.String(), "modified", v.Modified().String())
-			r.repeats.forget(v.ID)
-			err := r.appendEvent(ctx, buf, a, decide.Known{})
-			r.identities.forget(v.ID)
-			if err != nil {
-				return err
-			}
-		} else {
+		if !closed {
 			manual = append(manual, v)
 		}
 		delete(vanished.absent, v.ID)
 	}
 	return vanished.parkManualCloses(ctx, r.batcher, manual)
+}
+
+// closeVanishedAlert adds the alert's close to the current batch, and reports whether it could be built.
+func (r *reader) closeVanishedAlert(ctx context.Context, v alert.Version, w *watch) (closed bool, err error) {
+	if err := r.batcher.ensureBatch(ctx); err != nil {
+		return false, err
+	}
+	row := &row{Alert: vanishedAlertClose(v), watch: w}
+	identity := cmp.Or(w.sentOrZero().identity, r.reconciler.vanished.identityFromTitle(v))
+	buf, ok := r.pipeline.encoder.AppendVanished(r.batcher.buffer(), row.Alert, identity)
+	if !ok {
+		return false, nil
+	}
+
+	r.log.Info("closing an alert that SCOM no longer shows", "alert", v.ID.String(), "modified", v.LastModified.String())
+	if err := r.appendEvent(ctx, buf, row); err != nil {
+		return false, err
+	}
+	w.sent = nil
+	return true, r.batcher.flushIfFull(ctx, r.member.BatchSize())
 }

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/decide"
 )
 
 const (
@@ -59,23 +58,4 @@ func (r *reader) onHostStatus(status alert.HostStatus) {
 	}
 	r.hostStatus = &status
 	r.pipeline.live.set(func(s *Status) { s.HostStatus = status })
-}
-
-// keepsEarlierDecision reports whether to skip a row because SCOM's list of computers is
-// unavailable. It applies to an alert that was evaluated and not sent before the last restart. The
-// list may have been available then, and the Filter may have excluded the alert's real host.
-// Without this rule, one failed read of the list after a restart would page the wrong team for
-// every open alert whose host depends on the list.
-func (r *reader) keepsEarlierDecision(a *alert.Alert, known decide.Known) bool {
-	if !a.NoComputerList || !r.pipeline.cfg.UsesHost || known.HasLast {
-		return false
-	}
-	start := &r.start
-	sameSelection := start.resumed && !start.selectionChanged && !start.isReplay
-	if !sameSelection || alert.MillisOf(a.LastModified) > start.evaluatedUpTo ||
-		time.Since(start.startedAt) >= computerListTimeout {
-		return false
-	}
-	r.keptEarlierDecision = true
-	return true
 }

@@ -6,6 +6,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
+	"scomconnector/poller/ledger"
 )
 
 // This file gathers the inputs for package decide: the policy, the times of a query, and the known
@@ -27,21 +28,17 @@ func (c Config) Policy(filter decide.Filter) decide.Policy {
 	}
 }
 
-// known returns the alert's entry in the delivered map (part of the replicated state): its last
-// committed version and severity. It ignores versions that are still in flight.
-func (p *Pipeline) known(id alert.ID) (k decide.Known) {
-	k.Last, k.HasLast = p.ledger.Sent(id)
-	if k.HasLast && p.policy.TracksSeverity() {
-		k.SeverityToExceed = p.ledger.Severity(id)
-	}
-	return k
-}
+// known returns the alert's committed entry. It ignores versions that are still in flight.
+func (p *Pipeline) known(id alert.ID) decide.Known { return decide.Known{Entry: p.ledger.Entry(id)} }
+
+// isOpen reports whether the alert is open at the destination, by its committed entry.
+func (p *Pipeline) isOpen(id alert.ID) bool { return p.policy.IsOpen(p.ledger.Entry(id).Last) }
 
 // withParked returns k with Parked filled in. Parked is true if the last version could not be
 // delivered, and was stored for an operator. The check computes a hash, so callers use it only
 // where a rule needs Parked.
 func (p *Pipeline) withParked(k decide.Known) decide.Known {
-	k.Parked = k.HasLast && !k.InFlight && p.ledger.IsParked(versionKey(k.Last))
+	k.Parked = k.Last.Delivery == ledger.Sent && !k.InFlight && p.ledger.IsParked(versionKey(k.Last.Version))
 	return k
 }
 
@@ -56,7 +53,7 @@ type readStart struct {
 	selectionChanged bool         // Filter, Groups or Computers differ from the previous pipeline's
 }
 
-// setTimes computes the times that package decide compares rows with. It is called once per query,
+// setTimes computes the times and the mutes that rows are compared with. It is called once per query,
 // because doing so for each row would slow down the processing of large responses by half.
 func (r *reader) setTimes() {
 	if r.clock.now() != 0 {
@@ -79,81 +76,120 @@ func (r *reader) setTimes() {
 	if r.start.rewound {
 		r.query.times.RewoundUpTo = r.query.times.PipelineStart
 	}
+	r.query.mutes = muteView{
+		mutes:     r.pipeline.alertMutes(),
+		policy:    &r.pipeline.policy,
+		times:     &r.query.times,
+		now:       r.query.start,
+		scomNow:   cmp.Or(r.query.times.QueryStart, alert.MillisOf(r.query.start)),
+		clockLead: r.maxClockLead,
+	}
 }
 
-// gatherKnown fills inputs with the known state of the row's alert. It works in place, because
-// copying a decide.Known at each step would slow down the processing of large responses.
-func (r *reader) gatherKnown(a *alert.Alert, inputs *rowInputs) {
-	v := inputs.version
-	k := &inputs.known
-	inputs.inFlightBatch = r.addLastVersion(v, k)
-	inputs.tracked = k.HasLast
-	if !inputs.tracked {
-		// A full delivered map may have forgotten the closed alert to free its capacity.
-		k.Last, k.HasLast = r.overflow.closed[a.ID]
-	}
+// gatherInputs fills row.known with the alert's entry, and with the other facts that decide the row.
+func (r *reader) gatherInputs(row *row) {
+	r.gatherEntry(row)
+	known := &row.known
+	known.MayBeOutsideGroups = r.query.ignoresGroups
+	known.CannotWait = !r.canScheduleReread(row)
 	if r.pipeline.workflowNeeds != (alert.WorkflowNeeds{}) {
-		r.addLookupInputs(a, k)
+		r.addLookupInputs(row)
 	}
-	if r.needsBaseline(a, k.Last) {
-		k.Baseline = r.baseline(a.ID)
-	}
-	if k.HasLast && v == k.Last {
+	isOpen := r.pipeline.policy.IsOpen(known.Last)
+	mayRemind := isOpen && r.addReminderInputs(row)
+	if known.Last.Is(row.Version()) && !mayRemind { // most rows are, and the inputs below are costly
 		return
 	}
-	r.addChangeInputs(a, k)
+
+	policy := &r.pipeline.policy
+	known.OnHold = row.watch.reread.is(rereadAfterHold)
+	known.CloseWasFiltered = row.watch.closeHidden && row.watch.closedAt == row.Version().LastModified
+	if known.Last.Delivery == ledger.Sent {
+		known.RepeatCountOnly = r.repeats.onlyRepeatCountChanged(row)
+		known.IsEcho = r.pipeline.isEcho(row.Alert, known.Last.Version)
+	}
+	if mayRemind || policy.TracksSeverity() || known.Last.IsClosed() {
+		*known = r.pipeline.withParked(*known)
+	}
+	if mayRemind || !isOpen || known.Last.Delivery == ledger.Moved {
+		r.query.mutes.addInputs(row.Alert, known)
+	}
 }
 
-// addLastVersion initializes k with the newest version of v's alert that is in flight or in the
-// delivered map, and with its severity. It returns the batch of the newest version in flight, or
-// zero.
-func (r *reader) addLastVersion(v alert.Version, k *decide.Known) (inFlightBatch uint64) {
+// gatherEntry resets row.known to the alert's entry as it will be once all that is in flight, and all
+// that only the watch has, is committed.
+func (r *reader) gatherEntry(row *row) {
 	// Check inFlight before the ledger. A version is committed to the ledger before it leaves
 	// inFlight, so this order cannot miss it.
-	entry, inFlight := r.inFlight.getUnlessWithdrawn(v.ID)
+	flight, inFlight := r.inFlight.getUnlessWithdrawn(row.ID)
+	row.known = r.pipeline.known(row.ID)
+	row.committed = row.known.Last
+	row.inFlightBatch = flight.newestBatch
+
 	// A withdrawn version (one whose queued event was canceled) may still be committed. If an older
 	// row were sent meanwhile, the ledger would keep the withdrawn version and ignore the sent one.
 	// So for an older row, the withdrawn version still counts as in flight.
-	newerInFlight := entry.count > 0 && entry.newest.LastModified > v.LastModified
-	if !inFlight && !newerInFlight {
-		*k = r.pipeline.known(v.ID)
-		return entry.newestBatch
+	newerInFlight := flight.count > 0 && flight.newest.LastModified > row.Version().LastModified
+	if inFlight || newerInFlight {
+		row.known.InFlight = true
+		row.known.Last = ledger.Last{Version: flight.newest, Delivery: ledger.Sent, Severity: flight.severity}
 	}
+	row.tracked = row.known.Last.Exists()
 
-	*k = decide.Known{Last: entry.newest, HasLast: true, InFlight: true}
-	if r.pipeline.policy.TracksSeverity() {
-		k.SeverityToExceed = entry.subject.severity
-		if !entry.reopened {
-			k.SeverityToExceed = r.pipeline.policy.NextSeverity(r.pipeline.ledger.Severity(v.ID), k.SeverityToExceed)
-		}
+	w := row.watch
+	if !row.tracked && w.closedAt != 0 && !w.closeHidden {
+		closed := alert.Version{ID: row.ID, LastModified: w.closedAt, State: alert.StateClosed}
+		row.known.Last = ledger.Last{Version: closed, Delivery: ledger.Sent}
 	}
-	return entry.newestBatch
+	w.addUncommitted(&row.known.Entry)
+}
+
+// addUncommitted updates e with the parts of it that only the watch has so far.
+func (w *watch) addUncommitted(e *ledger.Entry) {
+	if w.baseline != nil {
+		e.Baseline = *w.baseline
+	}
+	if w.sent != nil && w.sent.reminder.isScheduled() && e.Last.Exists() {
+		e.Last.Repeat = w.sent.reminder.repeat
+	}
 }
 
 // addLookupInputs attaches the alert's workflow (its SCOM rule or monitor) from the cache. It
-// records in k whether the workflow must still be fetched, and how long that has taken so far.
-func (r *reader) addLookupInputs(a *alert.Alert, k *decide.Known) {
-	available := r.pipeline.attachWorkflow(a)
-	k.FilterNeedsLookup = available < r.pipeline.workflowNeeds.Filter
-	k.MappingNeedsLookup = available < r.pipeline.workflowNeeds.Mapping
-	k.AwaitsLookup = r.rereads.byAlert[a.ID].cause.isLookup()
-	k.LookupElapsed = r.lookups.byAlert[a.ID].elapsed()
-	k.LookupUncounted = r.lookups.byAlert[a.ID].uncountedTime()
+// records whether the workflow must still be fetched, and how long that has taken so far.
+func (r *reader) addLookupInputs(row *row) {
+	available := r.pipeline.attachWorkflow(row.Alert)
+	row.known.FilterNeedsLookup = available < r.pipeline.workflowNeeds.Filter
+	row.known.MappingNeedsLookup = available < r.pipeline.workflowNeeds.Mapping
+	row.known.AwaitsLookup = row.watch.reread.isForLookup()
+	if lookup := row.watch.lookup; lookup != nil {
+		row.known.LookupElapsed = lookup.elapsed()
+		row.known.LookupUncounted = lookup.uncounted
+	}
 }
 
-// addChangeInputs adds the inputs to k that are needed only if the row differs from k.Last.
-func (r *reader) addChangeInputs(a *alert.Alert, k *decide.Known) {
-	if r.pipeline.policy.InterruptsPeople {
-		k.DroppedByMute = !r.pipeline.policy.IsOpen(*k) && r.isDroppedByMute(a)
+// mustIgnore reports whether the row cannot be decided, because its data is not to be trusted.
+func (r *reader) mustIgnore(row *row) bool {
+	// A lagging web console may return a stale row while a newer one waits for its lookup.
+	isStale := row.known.AwaitsLookup && !r.pipeline.policy.IsEndState(row.ResolutionState) &&
+		row.watch.reread.outdates(row.Version())
+	return r.keepsEarlierDecision(row) || isStale
+}
+
+// keepsEarlierDecision reports whether to skip a row because SCOM's list of computers is
+// unavailable. It applies to an alert that was evaluated and not sent before the last restart. The
+// list may have been available then, and the Filter may have excluded the alert's real host.
+// Without this rule, one failed read of the list after a restart would page the wrong team for
+// every open alert whose host depends on the list.
+func (r *reader) keepsEarlierDecision(row *row) bool {
+	if !row.NoComputerList || !r.pipeline.cfg.UsesHost || row.known.Last.Exists() {
+		return false
 	}
-	if k.HasLast {
-		k.RepeatCountOnly = r.repeats.onlyRepeatCountChanged(a, k.Last)
-		k.IsEcho = r.pipeline.isEcho(a, k.Last)
-		if r.pipeline.cfg.Changes.IsPartial() || r.pipeline.policy.InterruptsPeople || k.Last.State == alert.StateClosed {
-			*k = r.pipeline.withParked(*k)
-		}
+	start := &r.start
+	sameSelection := start.resumed && !start.selectionChanged && !start.isReplay
+	if !sameSelection || alert.MillisOf(row.LastModified) > start.evaluatedUpTo ||
+		time.Since(start.startedAt) >= computerListTimeout {
+		return false
 	}
-	k.OnHold = r.rereads.has(a.ID, rereadAfterHold)
-	k.MayBeOutsideGroups = r.query.ignoresGroups
-	k.Muted = !r.pipeline.policy.IsOpen(*k) && r.isMuted(a)
+	r.keptEarlierDecision = true
+	return true
 }

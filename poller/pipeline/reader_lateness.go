@@ -53,23 +53,20 @@ func (l *lateRows) classify(lateness, limit time.Duration) latenessCause {
 	return causeSlowCommit
 }
 
-// measureLateness returns a lower bound on how long SCOM took to make the new version v visible,
+// measureLateness returns a lower bound on how long SCOM took to make the row's version visible,
 // and warns if that is too long. Time in which we did not query SCOM does not count, whether it was
-// a short pause or an outage. last is the alert's previous version.
+// a short pause or an outage.
 //
 // Only the rows of regular polls are measured. The result is also zero if the delay may have
 // another reason: the alert was waiting to be read again by ID, is flagged to be sent again, or may
 // have just joined one of the configured SCOM groups.
-func (r *reader) measureLateness(v, last alert.Version) (lateness time.Duration) {
-	_, awaitedReread := r.rereads.byAlert[v.ID]
-	if !r.query.isLivePoll || awaitedReread || last.State == alert.StateResend {
-		return 0
-	}
-	mayHaveJoinedGroup := r.pipeline.cfg.HasGroups && !r.pipeline.known(v.ID).HasLast
-	if mayHaveJoinedGroup {
+func (r *reader) measureLateness(row *row) (lateness time.Duration) {
+	mayHaveJoinedGroup := r.pipeline.cfg.HasGroups && !row.committed.Exists()
+	if !r.query.isLivePoll || row.watch.reread != nil || row.known.Last.NeedsResend() || mayHaveJoinedGroup {
 		return 0
 	}
 
+	v := row.Version()
 	now := r.clock.now()
 	limit := (r.pipeline.cfg.Overlap + r.pipeline.cfg.SettleDelay) / 2
 	if now <= v.LastModified {

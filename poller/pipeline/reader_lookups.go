@@ -11,7 +11,6 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/retry"
-	"scomconnector/poller/ledger"
 )
 
 // A lookup fetches an alert's workflow (its rule or monitor) from SCOM. A row that needs its
@@ -69,23 +68,15 @@ func (x *lookup) elapsed() time.Duration {
 	return time.Since(x.startedAt)
 }
 
-// uncountedTime returns the waiting time that does not count towards the timeout. x may be nil.
-func (x *lookup) uncountedTime() time.Duration {
-	if x == nil {
-		return 0
-	}
-	return x.uncounted
-}
-
 // lookups holds a pipeline's lookups. The reader's goroutine owns it, and waits for the calls when
 // it stops. A call uses only the atomic fields and callDone.
 //
 // Lookups are not stored. After a restart or failover each wait begins again, and the warning about
 // alerts that were sent without their workflow is cleared.
 type lookups struct {
-	byAlert                 map[alert.ID]*lookup
+	list                    []*lookup
 	cachedRowBytes          int            // estimated size of all cached rows
-	evaluatedUpTo           alert.Millis   // value to commit under ledger.EvaluatedUpToKey; zero once it is in a batch
+	evaluatedUpTo           alert.Millis   // see Position.EvaluatedUpTo
 	successfulLookupTime    time.Duration  // Workflows.SuccessfulLookupTime at the last advanceLookups
 	calls                   sync.WaitGroup // the running calls to SCOM
 	urgentCalls, otherCalls atomic.Int32   // number of running calls
@@ -119,35 +110,63 @@ func (p *Pipeline) attachWorkflow(a *alert.Alert) alert.WorkflowNeed {
 	return alert.NeedNothing
 }
 
-// awaitLookup schedules the row to wait for its lookup if the decision requires that, and returns
-// the final decision. If the list of rereads is full, a row that would wait only briefly is sent at
-// once. Any other row is left for the next reconcile, the periodic check of all open alerts.
-func (r *reader) awaitLookup(a *alert.Alert, known decide.Known, decision decide.Decision) decide.Decision {
-	if decision.Action == decide.AwaitLookup {
-		r.scheduleReread(a, known, rereadAfterLongLookup)
-	} else if decision.Action == decide.AwaitLookupBriefly && !r.scheduleReread(a, known, rereadAfterBriefLookup) {
-		decision.Action = decide.Send
-	}
-	r.planLookup(a, known, decision.Action)
-	r.noWorkflow = decision.Action == decide.Send && r.pipeline.policy.MissesWorkflow(a, known)
-	if entry := r.lookups.byAlert[a.ID]; entry != nil {
-		entry.sentWithoutWorkflow = entry.sentWithoutWorkflow || r.noWorkflow
-		entry.waitsIndefinitely = decision.Action == decide.AwaitLookup &&
-			r.pipeline.policy.IsFilterUndecided(a, known, &r.query.times)
+// planLookup begins, continues or ends the lookup for a row that was decided, and makes the row wait
+// for it if the decision says so. If the list of rereads is full, the row is left for the next
+// reconcile instead. If the destination has the alert, the workflow is looked up in advance, because
+// the alert's later events need it, including the close.
+func (r *reader) planLookup(row *row) {
+	policy := &r.pipeline.policy
+	action := row.decision.Action
+	if action == decide.AwaitLookup {
+		r.scheduleReread(row, rereadAfterLongLookup)
+	} else if action == decide.AwaitLookupBriefly {
+		r.scheduleReread(row, rereadAfterBriefLookup)
 	}
 
-	filteredAfterLookup := decision.Action == decide.Filtered && r.pipeline.workflowNeeds.Filter != alert.NeedNothing &&
-		!known.FilterNeedsLookup
-	if raised := alert.MillisOf(a.TimeAdded); filteredAfterLookup && raised > r.window.EarliestRead() {
-		r.lookups.evaluatedUpTo = max(r.lookups.evaluatedUpTo, min(raised, r.clock.now().Add(decide.MaxClockError)))
+	ended := policy.IsEndState(row.ResolutionState)
+	willBeSent := action == decide.Send || action == decide.Hold
+	open := !ended && (willBeSent || policy.IsOpen(row.known.Last))
+	rowWaits := action == decide.AwaitLookupBriefly || action == decide.AwaitLookup
+	decidedLater := action == decide.Hold || action == decide.WatchMaintenance
+	switch entry := row.watch.lookup; {
+	case rowWaits, row.known.MappingNeedsLookup && open, row.known.FilterNeedsLookup && decidedLater:
+		need := r.pipeline.workflowNeeds.Mapping
+		if row.known.FilterNeedsLookup { // an alert that the Filter rejects needs no knowledge article
+			need = r.pipeline.workflowNeeds.Filter
+		}
+		justChanged := r.query.isLivePoll && (ended || action == decide.AwaitLookup)
+		opensSoon := action == decide.AwaitLookupBriefly && !ended
+		r.requestLookup(row, need, action == decide.Hold || opensSoon || justChanged)
+	case entry != nil && !slices.Contains(r.sendRequests.due, row.ID):
+		if action == decide.Duplicate && open {
+			r.replaceIdentity(row)
+		}
+		r.lookups.cacheRow(entry, nil)
+		entry.returnedAt = time.Time{}
+		entry.resumed = true
 	}
-	return decision
+	r.noteLookupOutcome(row)
 }
 
-// commitEvaluatedUpTo stores, through the current batch, when the newest alert was raised that the
-// Filter rejected after a lookup. It does nothing unless that time has advanced. The next leader
-// uses the time to tell new alerts from old ones.
-func (r *reader) commitEvaluatedUpTo(ctx context.Context) error {
+// noteLookupOutcome remembers how the presence or absence of the workflow has affected the row.
+func (r *reader) noteLookupOutcome(row *row) {
+	policy := &r.pipeline.policy
+	action := row.decision.Action
+	row.noWorkflow = action == decide.Send && policy.MissesWorkflow(row.Alert, row.known)
+	if entry := row.watch.lookup; entry != nil {
+		entry.sentWithoutWorkflow = entry.sentWithoutWorkflow || row.noWorkflow
+		entry.waitsIndefinitely = action == decide.AwaitLookup && policy.IsFilterUndecided(row.Alert, row.known, &r.query.times)
+	}
+
+	filteredAfterLookup := action == decide.Filtered && r.pipeline.workflowNeeds.Filter != alert.NeedNothing &&
+		!row.known.FilterNeedsLookup
+	if raised := alert.MillisOf(row.TimeAdded); filteredAfterLookup && raised > r.window.EarliestRead() {
+		r.lookups.evaluatedUpTo = max(r.lookups.evaluatedUpTo, min(raised, r.clock.now().Add(decide.MaxClockError)))
+	}
+}
+
+// evaluatedUpTo returns Position.EvaluatedUpTo for the rows that were read so far.
+func (r *reader) evaluatedUpTo() alert.Millis {
 	// This pipeline reads old alerts after a rewind of the cursor, and in a first read without a
 	// Floor (a lower time limit). If lookups are pending then, store the pipeline's start time.
 	// Nothing else would show the next pipeline that those alerts are old.
@@ -155,58 +174,25 @@ func (r *reader) commitEvaluatedUpTo(ctx context.Context) error {
 	firstReadWithoutFloor := !times.ResumedAtCursor && times.Floor == 0
 	readsOld := times.IsReplay || firstReadWithoutFloor
 	if readsOld && r.pipeline.workflowNeeds.Filter != alert.NeedNothing &&
-		len(r.lookups.byAlert) > 0 && times.PipelineStart > times.EarliestRead {
+		len(r.lookups.list) > 0 && times.PipelineStart > times.EarliestRead {
 		r.lookups.evaluatedUpTo = max(r.lookups.evaluatedUpTo, times.PipelineStart-1)
 	}
-	v := alert.Version{ID: ledger.EvaluatedUpToKey, LastModified: r.lookups.evaluatedUpTo, State: alert.StateClosed}
-	if _, pending := r.inFlight.newest(v.ID); pending ||
-		v.LastModified <= r.pipeline.known(v.ID).Last.LastModified || !r.capacity.reserve() {
-		return nil
-	}
-	r.lookups.evaluatedUpTo = 0
-	return r.batcher.addRecordOnly(ctx, v)
+	return r.lookups.evaluatedUpTo
 }
 
-// planLookup begins, continues or ends the lookup for a row that was decided. If the destination
-// has the alert, the workflow is looked up in advance, because the alert's later events need it,
-// including the close.
-func (r *reader) planLookup(a *alert.Alert, known decide.Known, action decide.Action) {
-	ended := r.pipeline.policy.IsEndState(a.ResolutionState)
-	willBeSent := action == decide.Send || action == decide.Hold
-	open := !ended && (willBeSent || r.pipeline.policy.IsOpen(known))
-	rowWaits := action == decide.AwaitLookupBriefly || action == decide.AwaitLookup
-	decidedLater := action == decide.Hold || action == decide.WatchMaintenance
-	switch entry := r.lookups.byAlert[a.ID]; {
-	case rowWaits, known.MappingNeedsLookup && open, known.FilterNeedsLookup && decidedLater:
-		need := r.pipeline.workflowNeeds.Mapping
-		if known.FilterNeedsLookup { // an alert that the Filter rejects needs no knowledge article
-			need = r.pipeline.workflowNeeds.Filter
-		}
-		justChanged := r.query.isLivePoll && (ended || action == decide.AwaitLookup)
-		opensSoon := action == decide.AwaitLookupBriefly && !ended
-		r.requestLookup(a, need, action == decide.Hold || opensSoon || justChanged)
-	case entry != nil && !slices.Contains(r.sendRequests.due, a.ID):
-		if action == decide.Duplicate && open {
-			r.identities.replace(a)
-		}
-		r.lookups.cacheRow(entry, nil)
-		entry.returnedAt = time.Time{}
-		entry.resumed = true
-	}
-}
-
-// requestLookup creates or updates the lookup of a's workflow. advanceLookups starts the call.
-func (r *reader) requestLookup(a *alert.Alert, need alert.WorkflowNeed, urgent bool) {
+// requestLookup creates or updates the lookup of the row's workflow. advanceLookups starts the call.
+func (r *reader) requestLookup(row *row, need alert.WorkflowNeed, urgent bool) {
 	all := &r.lookups
-	entry := all.byAlert[a.ID]
+	entry := row.watch.lookup
 	if entry == nil {
 		// Limit the number of lookups. Urgent rows are exempt, and so are rows that wait for a
 		// reread, because the rereads have their own limit.
-		if len(all.byAlert) >= maxRereads && !urgent && r.rereads.byAlert[a.ID].cause == 0 {
+		if len(all.list) >= maxRereads && !urgent && row.watch.reread == nil {
 			return
 		}
-		entry = &lookup{ref: a.WorkflowRef()}
-		all.byAlert[a.ID] = entry
+		entry = &lookup{ref: row.WorkflowRef()}
+		row.watch.lookup = entry
+		all.list = append(all.list, entry)
 	}
 	if need != entry.need {
 		entry.need = need
@@ -216,12 +202,12 @@ func (r *reader) requestLookup(a *alert.Alert, need alert.WorkflowNeed, urgent b
 		entry.nextCallAt = time.Time{}
 		entry.inProgress.Store(false)
 	}
-	entry.change = &alert.Change{Version: a.Version(), Facts: r.pipeline.record.Facts(a)}
+	entry.change = &alert.Change{Version: row.Version(), Facts: r.pipeline.record.Facts(row.Alert)}
 	entry.returnedAt = time.Now()
 	entry.ignoresGroups = r.query.ignoresGroups
 	entry.urgent = urgent
 	entry.resumed = false
-	all.cacheRow(entry, a)
+	all.cacheRow(entry, row.Alert)
 }
 
 // advanceLookups resumes the rows whose wait is over, and starts the calls that are due. It reports
@@ -232,7 +218,9 @@ func (r *reader) advanceLookups(ctx context.Context) (queryNow bool) {
 	var ready, urgent, others []*lookup
 	successfulBefore := all.successfulLookupTime
 	all.successfulLookupTime = r.pipeline.workflows.SuccessfulLookupTime()
-	for id, entry := range all.byAlert {
+	remaining := all.list[:0]
+	for _, entry := range all.list {
+		id := entry.ref.ID
 		entry.startedAt = cmp.Or(entry.startedAt, now)
 		tried := r.pipeline.workflows.IsPendingOrFailed(id)
 		if entry.waitsIndefinitely {
@@ -240,21 +228,22 @@ func (r *reader) advanceLookups(ctx context.Context) (queryNow bool) {
 		} else if !tried { // time in the queue behind successful lookups does not count
 			entry.uncounted = min(entry.uncounted+all.successfulLookupTime-successfulBefore, entry.elapsed())
 		}
-		cause := r.rereads.byAlert[id].cause
+		reread := r.watched.get(id).reread
 		expired := entry.elapsed()-entry.uncounted >= decide.LookupTimeout
 		found := r.pipeline.workflows.Workflow(id, entry.need == alert.NeedKnowledge) != nil
 		entry.sentWithoutWorkflow = entry.sentWithoutWorkflow && !found
 		if entry.sentWithoutWorkflow && entry.elapsed() >= unawaitedLookupTimeout {
-			entry.sentWithoutWorkflow = r.pipeline.policy.IsOpen(r.pipeline.known(id))
+			entry.sentWithoutWorkflow = r.pipeline.isOpen(id)
 		}
 
 		finished := now.Sub(entry.returnedAt) > unawaitedLookupTimeout || entry.resumed
-		timedOut := cause.isLookup() && expired
+		timedOut := reread.isForLookup() && expired
 		keepsFailing := entry.waitsIndefinitely && tried
 		switch {
-		case cause == 0 && !entry.sentWithoutWorkflow && finished:
+		case reread == nil && !entry.sentWithoutWorkflow && finished:
 			all.cacheRow(entry, nil)
-			delete(all.byAlert, id)
+			r.watched.edit(id, func(w *watch) { w.lookup = nil })
+			continue
 		case !entry.resumed && (found || timedOut):
 			ready = append(ready, entry)
 		case found || entry.inProgress.Load() || now.Before(entry.nextCallAt):
@@ -263,7 +252,10 @@ func (r *reader) advanceLookups(ctx context.Context) (queryNow bool) {
 		default:
 			others = append(others, entry)
 		}
+		remaining = append(remaining, entry)
 	}
+	clear(all.list[len(remaining):])
+	all.list = remaining
 	r.startLookupCall(ctx, urgent, &all.urgentCalls, maxUrgentLookupCalls)
 	r.startLookupCall(ctx, others, &all.otherCalls, 1)
 	queryNow = len(ready) > 0 && r.resumeWaitingRows(ctx, ready)
@@ -324,20 +316,17 @@ func (r *reader) resumeWaitingRows(ctx context.Context, ready []*lookup) (queryN
 	slices.SortFunc(ready, compareLookupsByVersion)
 	var err error
 	for _, entry := range ready {
-		id := entry.ref.ID
-		a := entry.row
-		waiting := r.rereads.byAlert[id]
+		waiting := r.watched.get(entry.ref.ID).reread
 		entry.resumed = true
-		if waiting.cause.isLookup() {
+		if waiting.isForLookup() {
 			waiting.dueAt = r.query.start
-			r.rereads.byAlert[id] = waiting
 		}
 		if err != nil || !r.canReuseRow(entry) {
-			queryNow = queryNow || waiting.cause.isLookup()
+			queryNow = queryNow || waiting.isForLookup()
 			continue
 		}
 		r.query.ignoresGroups = entry.ignoresGroups
-		err = r.processRow(ctx, a)
+		err = r.processRow(ctx, entry.row)
 		if !entry.resumed && entry.nextCallAt.IsZero() { // the knowledge article must be looked up next
 			retry.Wake(r.lookups.callDone)
 		}
@@ -347,8 +336,7 @@ func (r *reader) resumeWaitingRows(ctx context.Context, ready []*lookup) (queryN
 	// size-limited store of sent versions). Processing these few rows must not change them.
 	r.capacity.oldestOverflow = before.oldestOverflow
 	r.capacity.full = before.full
-	_ = r.commitEvaluatedUpTo(ctx) // an error can be ignored, because the next poll repeats this call
-	_ = r.batcher.flush(ctx, nil)  // fails only if ctx is canceled
+	_ = r.batcher.flush(ctx, nil) // fails only if ctx is canceled
 	r.inStep = r.inStep && time.Since(r.query.start) < maxInStepDelay
 	return queryNow || r.sendRequestsDue()
 }
@@ -359,7 +347,7 @@ func (r *reader) canReuseRow(x *lookup) bool {
 	if x.row == nil {
 		return false
 	}
-	return time.Since(x.returnedAt) <= maxCachedRowAge || r.pipeline.known(x.ref.ID).Last == x.row.Version()
+	return time.Since(x.returnedAt) <= maxCachedRowAge || r.pipeline.known(x.ref.ID).Last.Is(x.row.Version())
 }
 
 // reportLookups updates the status with the rows that wait for their workflow, or were sent without
@@ -367,9 +355,9 @@ func (r *reader) canReuseRow(x *lookup) bool {
 func (r *reader) reportLookups() {
 	var status, before LookupStatus
 	var oldest *lookup
-	for id, entry := range r.lookups.byAlert {
-		switch waiting := r.rereads.byAlert[id]; {
-		case waiting.cause.isLookup() && !waiting.notReturned:
+	for _, entry := range r.lookups.list {
+		switch waiting := r.watched.get(entry.ref.ID).reread; {
+		case waiting.isForLookup() && !waiting.notReturned:
 			status.Waiting = append(status.Waiting, entry.change)
 		case entry.sentWithoutWorkflow:
 			status.SentWithout++
@@ -378,7 +366,7 @@ func (r *reader) reportLookups() {
 		}
 		if oldest == nil || compareLookupsByVersion(entry, oldest) < 0 {
 			oldest = entry
-			status.Example = id
+			status.Example = entry.ref.ID
 		}
 		status.LongestWait = max(status.LongestWait, entry.elapsed())
 	}

@@ -5,7 +5,6 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
-	"scomconnector/poller/ledger"
 )
 
 // This file applies mutes to rows. A muted row is not committed as handled, but the cursor (the
@@ -55,137 +54,127 @@ func (p *Pipeline) alertMutes() Mutes {
 	return p.mutes()
 }
 
-// lastMutePeriod is Mutes.LastPeriod, or the zero value if there are no mutes.
-func (r *reader) lastMutePeriod(a *alert.Alert, t time.Time) alert.MutePeriod {
-	if r.query.mutes == nil {
-		return alert.MutePeriod{}
-	}
-	return r.query.mutes.LastPeriod(a, t)
+// muteView applies the mutes to the rows of one query. It converts SCOM's times to this node's clock.
+//
+// Whether a mute drops a rule's failure for good, instead of sending it when it ends, depends only on
+// when the rule failed. So a node that becomes leader after the mute comes to the same result.
+type muteView struct {
+	mutes     Mutes // nil if there are none
+	policy    *decide.Policy
+	times     *decide.Times
+	now       time.Time     // when the query began
+	scomNow   alert.Millis  // the same time by SCOM's clock
+	clockLead time.Duration // how far scomNow may be ahead of the truth
 }
 
-// coveringMute returns the mute that covers the alert now. For a closed or resolved alert, it
-// returns the mute that covered the alert when it ended, because polls keep returning the row after
-// the mute.
-func (r *reader) coveringMute(a *alert.Alert) (_ alert.MutePeriod, muted bool) {
-	if r.query.mutes == nil {
-		return alert.MutePeriod{}, false
+// addInputs sets the fields of known that concern mutes.
+func (m *muteView) addInputs(a *alert.Alert, known *decide.Known) {
+	known.Muted = !m.covering(a).End.IsZero()
+	known.DroppedByMute = m.dropsRuleAlert(a)
+	known.DroppedByOperator = m.policy.IsOpen(known.Last) && m.operatorDropsRepeat(a)
+}
+
+// lastPeriod is Mutes.LastPeriod, or the zero value if there are no mutes.
+func (m *muteView) lastPeriod(a *alert.Alert, t time.Time) alert.MutePeriod {
+	if m.mutes == nil {
+		return alert.MutePeriod{}
 	}
-	earliest := r.query.start
-	latest := r.query.start
-	if r.pipeline.policy.IsEndState(a.ResolutionState) {
-		ended := r.localTime(a.ClosedAt())
+	return m.mutes.LastPeriod(a, t)
+}
+
+// covering returns the mute that covers the alert now, or the zero value. For a closed or resolved
+// alert, it returns the mute that covered the alert when it ended, because polls keep returning the
+// row after the mute.
+func (m *muteView) covering(a *alert.Alert) alert.MutePeriod {
+	earliest := m.now
+	latest := m.now
+	if m.policy.IsEndState(a.ResolutionState) {
+		ended := m.localTime(a.ClosedAt())
 		earliest = ended.Add(-timeConversionError)
 		latest = ended.Add(timeConversionError)
 		// If an alert is already Resolved when its mute ends, it is never sent to a chat. Its later
 		// close must not be sent either, so consider every mute since the alert was raised.
-		if r.pipeline.policy.IsChat() && !r.query.times.MayBeForgotten(a) {
-			earliest = r.localTime(alert.MillisOf(a.TimeAdded)).Add(-timeConversionError)
+		if m.policy.IsChat() && !m.times.MayBeForgotten(a) {
+			earliest = m.localTime(alert.MillisOf(a.TimeAdded)).Add(-timeConversionError)
 		}
 	}
-	m := r.query.mutes.LastPeriod(a, latest)
-	return m, m.End.After(earliest)
-}
-
-func (r *reader) isMuted(a *alert.Alert) bool {
-	_, muted := r.coveringMute(a)
-	return muted
-}
-
-// postponeResendAfterMove keeps an open alert from the destination's new address or key while a mute
-// or maintenance mode withholds it. Its mark stays in the delivered map, so it is sent afterwards.
-func (r *reader) postponeResendAfterMove(a *alert.Alert, known decide.Known, decision decide.Decision) decide.Decision {
-	policy := &r.pipeline.policy
-	switch {
-	case known.Last.State != alert.StateResend, decision.Action == decide.VerifyOlder,
-		policy.IsEndState(a.ResolutionState), !r.pipeline.ledger.IsRaised(ledger.FlagMoved):
-	case a.InMaintenance && !policy.Filter.Wants(a):
-		return decide.Decision{Action: decide.WatchMaintenance}
-	case r.isMuted(a):
-		return decide.Decision{Action: decide.Ignore, Outcome: alert.OutcomeMuted}
+	if period := m.lastPeriod(a, latest); period.End.After(earliest) {
+		return period
 	}
-	return decision
+	return alert.MutePeriod{}
+}
+
+// dropsRuleAlert reports whether a pager's alert comes from a rule that last failed during a mute with
+// AtEnd "monitors". The alert's last change stands in for the time of its last repeat, which SCOM
+// does not return.
+func (m *muteView) dropsRuleAlert(a *alert.Alert) bool {
+	if m.mutes == nil || !m.policy.IsPager || a.IsMonitorAlert {
+		return false
+	}
+	isCovered := func(t time.Time) bool { return surelyPrecedes(t, m.mutes.LastPeriod(a, t).RulesDroppedUntil) }
+	changed := m.changeTime(a)
+	if !isCovered(changed) {
+		return false
+	}
+	// If the rule failed only once, before the mute, an edit during the mute must not drop the
+	// alert.
+	raised := changed.Add(a.TimeAdded.Sub(a.LastModified))
+	return a.RepeatCount > 0 || isCovered(raised)
+}
+
+// operatorDropsRepeat reports whether a one-time mute, set by an operator, drops the latest repeat of
+// a rule's alert. If the repeat were sent after the mute, it would page for a fault that is already
+// fixed. A weekly mute only postpones the repeat, because otherwise a job that always fails within
+// the window would never page again.
+func (m *muteView) operatorDropsRepeat(a *alert.Alert) bool {
+	if m.mutes == nil || a.IsMonitorAlert {
+		return false
+	}
+	period := m.coveringChange(a)
+	return !period.Weekly && surelyPrecedes(m.changeTime(a), period.End)
+}
+
+// coveringChange returns the mute that covered the alert's last change, or else the one that covers
+// the alert now.
+func (m *muteView) coveringChange(a *alert.Alert) alert.MutePeriod {
+	changed := m.changeTime(a)
+	if then := m.lastPeriod(a, changed); then.End.After(changed) {
+		return then
+	}
+	return m.covering(a)
+}
+
+// responsible returns the mute that has withheld the row or its repeat, and the mute's end. The ID is
+// empty if the decision has another reason.
+func (m *muteView) responsible(a *alert.Alert, d decide.Decision) (id string, end time.Time) {
+	var period alert.MutePeriod
+	switch {
+	case d.Outcome == alert.OutcomeMuted, d.RepeatCause == alert.RepeatPostponed:
+		period = m.covering(a)
+	case d.RepeatCause == alert.RepeatDroppedByOperator:
+		period = m.coveringChange(a)
+	case d.RepeatCause == alert.RepeatDroppedForPager, d.Outcome == alert.OutcomeAwaitsFailure:
+		period = m.lastPeriod(a, m.now)
+		return period.RulesDroppedBy, period.RulesDroppedUntil
+	}
+	return period.ID, period.End
+}
+
+// surelyPrecedes reports whether the time of a change is before muteEnd, even allowing for the
+// error of converting between clocks. A failure in the last seconds of a mute is therefore sent.
+// That is safer than dropping a failure from just after the mute, which would lose a page.
+func surelyPrecedes(changed, muteEnd time.Time) bool {
+	return changed.Add(timeConversionError).Before(muteEnd)
 }
 
 // localTime converts a time of SCOM to this node's clock. The result is never after the start of
-// the current query.
-func (r *reader) localTime(m alert.Millis) time.Time {
-	now := r.query.times.QueryStart
-	if now == 0 {
-		now = alert.MillisOf(r.query.start)
-	}
-	return r.query.start.Add(min(m.Sub(now), 0))
-}
+// the query.
+func (m *muteView) localTime(t alert.Millis) time.Time { return m.now.Add(min(t.Sub(m.scomNow), 0)) }
 
-// muteEndedAt returns when the alert's last mute ended, by SCOM's clock. It returns zero if there
-// was no mute, or it is still active.
-func (r *reader) muteEndedAt(a *alert.Alert) alert.Millis {
-	m := r.lastMutePeriod(a, r.query.start)
-	if m.ID == "" || m.End.After(r.query.start) {
-		return 0
-	}
-	return r.clock.at(m.End)
-}
-
-// recordMuted records that a mute has withheld the alert, and counts the alert as muted if it is
-// open.
-func (r *reader) recordMuted(a *alert.Alert, known decide.Known) {
-	// An earlier attempt to post the alert may have succeeded. So remember how the destination
-	// identifies the alert, in order to close it later.
-	if known.Last.IsAttempt() || known.Last.State == alert.StateResend {
-		r.identities.remember(a)
-	}
-	mute, _ := r.coveringMute(a)
-	change := r.newChange(a, alert.OutcomeMuted)
-	change.Detail = mute.ID
-	change.Delay = r.clock.at(mute.End).Sub(change.LastModified)
-	r.pipeline.record.AddChange(change)
-	if !r.pipeline.policy.IsEndState(a.ResolutionState) {
-		r.muted.add(a.ID, mute.ID, r.query.start)
-	}
-}
-
-// mutedAlerts are the open alerts that mutes withhold from one destination. The periodic reads of
-// all open alerts keep the set up to date.
-type mutedAlerts struct {
-	counts  *mutedCounts // totals by mute, shared with the other pipelines
-	byAlert map[alert.ID]mutedEntry
-}
-
-// mutedEntry says which mute withholds an alert.
-type mutedEntry struct {
-	muteID   string
-	lastSeen time.Time // when SCOM last returned the alert
-}
-
-func (m *mutedAlerts) add(id alert.ID, muteID string, seenAt time.Time) {
-	if m.byAlert[id].muteID != muteID {
-		m.remove(id)
-		if len(m.byAlert) >= maxCountedAlerts {
-			return
-		}
-		m.counts.add(mutedAlert{muteID: muteID, alertID: id})
-	}
-	m.byAlert[id] = mutedEntry{muteID: muteID, lastSeen: seenAt}
-}
-
-func (m *mutedAlerts) remove(id alert.ID) {
-	if entry, found := m.byAlert[id]; found {
-		delete(m.byAlert, id)
-		m.counts.remove(mutedAlert{muteID: entry.muteID, alertID: id})
-	}
-}
-
-// forgetUnseenSince forgets the alerts that SCOM has not returned since a reconcile pass began.
-func (m *mutedAlerts) forgetUnseenSince(passStart time.Time) {
-	for id, entry := range m.byAlert {
-		if entry.lastSeen.Before(passStart) {
-			m.remove(id)
-		}
-	}
-}
-
-func (m *mutedAlerts) clear() {
-	for id := range m.byAlert {
-		m.remove(id)
-	}
+// changeTime returns a.LastModified by this node's clock, and errs on the late side. Unlike
+// localTime, it can return a time after the start of the query. That matters if a mute ends during
+// a slow response, which may then contain a failure from after the mute.
+func (m *muteView) changeTime(a *alert.Alert) time.Time {
+	sinceStart := alert.MillisOf(a.LastModified).Sub(m.scomNow) + m.clockLead
+	return m.now.Add(min(sinceStart, time.Since(m.now)))
 }

@@ -1,68 +1,60 @@
 package pipeline
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"regexp"
 	"strings"
-	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
-const (
-	// maxParkedPayload limits the bytes kept of a parked row or event, before compression. To park
-	// is to store an item that cannot be delivered, for an operator to retry or remove.
-	maxParkedPayload = 1 << 20
-	// parkedRowTTL is the lifetime of the marker that remembers a parked row, and of a baseline.
-	// Both are renewed if SCOM returns the row in the second half of that time.
-	parkedRowTTL = 30 * 24 * time.Hour
-)
+// maxParkedPayload limits the bytes kept of a parked row or event, before compression. To park is to
+// store an item that cannot be delivered, for an operator to retry or remove.
+const maxParkedPayload = 1 << 20
 
 // parkUndecodable parks a row that cannot be decoded.
 //
 // SCOM keeps returning the row, and it must not be parked again after an operator has removed the
-// entry. So once the row is parked, a marker is stored under its key in the delivered map (the
-// replicated map of handled versions). The marker is a fake alert that closes parkedRowTTL in the
-// future, so the map expires it like any other closed alert.
-func (r *reader) parkUndecodable(ctx context.Context, row alert.Row) error {
+// entry. So once the row is parked, it gets a baseline under its key.
+func (r *reader) parkUndecodable(ctx context.Context, row alert.Row) (err error) {
 	key := rowKey(row)
-	now := cmp.Or(r.clock.now(), alert.MillisOf(r.query.start))
-	if _, pending := r.inFlight.newest(key); pending {
-		return nil
-	}
-	marker, found := r.pipeline.ledger.Sent(key)
-	switch {
-	case found && marker.LastModified.Sub(now) > parkedRowTTL/2:
-		return nil // the marker needs no renewal yet
-	case !found && !r.pipeline.ledger.IsParked(key):
-		return r.batcher.park(ctx, r.counters.broken, ParkedEntry{
+	r.watched.edit(key, func(w *watch) {
+		known := r.pipeline.ledger.Entry(key)
+		w.addUncommitted(&known)
+		if known != (ledger.Entry{}) || r.pipeline.ledger.IsParked(key) {
+			next := ledger.Baseline{Kind: ledger.BaselineUndecodable, ExpiresAt: known.Baseline.ExpiresAt}
+			r.updateBaseline(key, w, known.Baseline, next)
+			return
+		}
+		err = r.batcher.park(ctx, r.counters.broken, ParkedEntry{
 			Key:     key,
 			Version: alert.Version{ID: row.ID},
 			Reason:  "a row from SCOM cannot be decoded: " + row.Err.Error(),
 			Payload: row.Raw,
 		})
-	case !found && !r.capacity.reserve():
-		return nil
-	}
-	return r.batcher.addRecordOnly(ctx,
-		alert.Version{ID: key, LastModified: now.Add(parkedRowTTL), State: alert.StateClosed})
+	})
+	return err
 }
 
 // parkUnencodable parks an alert that cannot be converted to an event. This version
 // then counts as handled, but a newer version of the alert is tried again.
-func (r *reader) parkUnencodable(ctx context.Context, a *alert.Alert, v alert.Version, cause error) error {
-	payload, err := json.Marshal(a)
+func (r *reader) parkUnencodable(ctx context.Context, row *row, cause error) error {
+	payload, err := json.Marshal(row.Alert)
 	if err != nil {
-		payload = []byte(a.Name)
+		payload = []byte(row.Name)
 	}
-	r.repeats.forget(v.ID)
-	r.recordUnsent(a, alert.OutcomeParked, cause.Error())
+	if row.watch.sent != nil {
+		row.watch.sent.checksum = 0
+	}
+	r.updateReminder(row)
+	r.recordUnsent(row.Alert, alert.OutcomeParked, cause.Error())
 	// Park each version only once. The exception is an alert that an operator has requested with
 	// the send command: that request is completed only by a commit, so the alert is parked again.
+	v := row.Version()
 	if r.sendRequests.querying == nil && r.pipeline.ledger.IsParked(versionKey(v)) {
 		return nil
 	}

@@ -69,6 +69,7 @@ func (r *reader) poll(ctx context.Context, start time.Time) time.Duration {
 		return 0
 	}
 	r.capacity.reportStatus()
+	r.watched.sweep()
 	if r.query.isLivePoll && newChanges < minStormBatch {
 		// Release the memory that a storm of alerts has left behind.
 		r.batcher.queue.trim()
@@ -159,24 +160,22 @@ func (r *reader) newPollResult(plan window.Plan, start time.Time, pause time.Dur
 		startedAt:    start,
 		setBackCount: r.pipeline.setBacks.total(),
 	}
+	result.position.EvaluatedUpTo = r.evaluatedUpTo()
 	r.limitCursorToRereads(result)
 	result.deadlines = r.currentDeadlines(start)
 	if r.capacity.oldestOverflow == 0 || !r.window.IsMidCatchUp() {
 		result.forgetBefore = r.overflow.onResponse(plan.Kind, r.capacity.oldestOverflow,
-			max(r.query.newestModified, r.window.Progress().Newest), r.window.EarliestRead())
+			max(r.query.newestModified, r.window.Progress().Newest), &r.watched)
 	}
 	result.skippable = r.inStep && r.query.isLivePoll && result.upToDate && result.forgetBefore == 0 &&
 		pause <= max(r.pipeline.cfg.MinCycle, blockedTimeout)
 	return result
 }
 
-// flushPoll adds the reader's pending bookkeeping entries, which are committed but not sent, to the
+// flushPoll adds the closes that an operator must make by hand, which are only committed, to the
 // current batch, and passes the batch and result to the sender.
 func (r *reader) flushPoll(ctx context.Context, result *pollResult) error {
 	if err := r.reconciler.vanished.commitManualCloses(ctx, r.batcher); err != nil {
-		return err
-	}
-	if err := r.commitEvaluatedUpTo(ctx); err != nil {
 		return err
 	}
 	return r.batcher.flush(ctx, result)

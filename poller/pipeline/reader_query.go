@@ -16,8 +16,8 @@ const maxFutureSkew = 15 * time.Minute
 // queryState describes the reader's query in progress, or its last query if none is running.
 type queryState struct {
 	start         time.Time
-	times         decide.Times      // the times that package decide compares rows with
-	mutes         Mutes             // nil if there are no mutes
+	times         decide.Times // the times that package decide compares rows with
+	mutes         muteView
 	ignoresGroups bool              // the query is by ID, and may return alerts outside Config.Groups
 	isLivePoll    bool              // a regular poll, as opposed to a first read or catching up
 	timing        share.QueryTiming // set when the query ends; the query may have been shared
@@ -90,7 +90,6 @@ func (r *reader) beginQuery(q alert.Query) {
 	r.query.start = time.Now()
 	r.query.ignoresGroups = r.pipeline.cfg.HasGroups && len(q.IDs) > 0 && !q.InGroups
 	r.setTimes()
-	r.query.mutes = r.pipeline.alertMutes()
 	r.query.resetNewest(r.clock.now())
 }
 

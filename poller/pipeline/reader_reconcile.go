@@ -10,7 +10,6 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
-	"scomconnector/poller/ledger"
 	"scomconnector/poller/share"
 	"scomconnector/poller/window"
 )
@@ -100,7 +99,14 @@ func newReconciler(
 		return c
 	}
 	merged := p.ledger.LastMerge()
-	open := p.ledger.Open()
+	openCount := 0
+	hasUnreadResend := false
+	for last := range p.ledger.Open() {
+		openCount++
+		if last.NeedsResend() && last.LastModified < earliestRead {
+			hasUnreadResend = true
+		}
+	}
 	if now.Sub(merged) >= recentMergeAge {
 		c.handledMerge = merged
 	}
@@ -125,7 +131,7 @@ func newReconciler(
 		c.nextQueryAt = now
 	}
 	if n := c.vanished.inheritedCount; n > 0 {
-		c.vanished.reportUnconfirmed(n, len(open))
+		c.vanished.reportUnconfirmed(n, openCount)
 		c.nextQueryAt = now
 	}
 
@@ -133,11 +139,9 @@ func newReconciler(
 	// or was waiting for its rule to be looked up, may be much older than the cursor. And if the
 	// first read was interrupted, this pipeline's polls do not look as far back as the previous
 	// pipeline's.
-	isUnreadResend := func(v alert.Version) bool { return v.State == alert.StateResend && v.LastModified < earliestRead }
 	mayHaveAwaitedLookup := pos.Started && p.workflowNeeds != alert.WorkflowNeeds{}
-	firstReadUnfinished := !pos.Started && len(open) > 0
-	if mayHaveAwaitedLookup || firstReadUnfinished || slices.ContainsFunc(open, isUnreadResend) ||
-		p.ledger.IsRaised(ledger.FlagNewFilter) {
+	firstReadUnfinished := !pos.Started && openCount > 0
+	if mayHaveAwaitedLookup || firstReadUnfinished || hasUnreadResend || p.ledger.Flags().NewFilter {
 		c.requirePass()
 	}
 	return c
@@ -250,7 +254,10 @@ func (c *reconciler) beginPass() {
 		c.pipeline.workflows.ForgetMissingRules()
 	}
 	c.lastPassAt = time.Now()
-	c.pass = &reconcilePass{startedAt: c.lastPassAt, sent: c.pipeline.ledger.Open(), seen: make(map[alert.ID]struct{})}
+	c.pass = &reconcilePass{startedAt: c.lastPassAt, seen: make(map[alert.ID]struct{})}
+	for last := range c.pipeline.ledger.Open() {
+		c.pass.sent = append(c.pass.sent, last.Version)
+	}
 }
 
 // scheduleNext schedules the next query after the pause, and reports whether the pass has sent its

@@ -52,11 +52,6 @@ const (
 	rereadDeferredEnd                             // a resolve or close waits until the pager's queue is shorter
 )
 
-// isLookup reports whether the alert waits for its rule or monitor to be fetched from SCOM.
-func (c rereadCause) isLookup() bool {
-	return c == rereadAfterBriefLookup || c == rereadAfterLongLookup
-}
-
 // reread is an alert that is scheduled to be read again by ID.
 type reread struct {
 	cause   rereadCause
@@ -72,17 +67,34 @@ type reread struct {
 	// zero if the change does not count as undelivered.
 	undeliveredSince time.Time
 	notReturned      bool // the last reread did not return the alert
+	canceled         bool // the alert's watch no longer points to this reread
+}
+
+// is reports whether the alert is scheduled to be read again for this cause. x may be nil.
+func (x *reread) is(cause rereadCause) bool { return x != nil && x.cause == cause }
+
+// isForLookup reports whether the alert waits for its rule or monitor to be fetched. x may be nil.
+func (x *reread) isForLookup() bool {
+	return x.is(rereadAfterBriefLookup) || x.is(rereadAfterLongLookup)
+}
+
+// cancelReread ends the alert's wait to be read again, if there is one.
+func (w *watch) cancelReread() {
+	if w.reread != nil {
+		w.reread.canceled = true
+		w.reread = nil
+	}
 }
 
 // outdates reports whether v may be stale data from a lagging console. That is so if v is older
 // than x.version, and SCOM returned x.version less than maxConsoleLag ago.
-func (x reread) outdates(v alert.Version) bool {
+func (x *reread) outdates(v alert.Version) bool {
 	return v.LastModified < x.version.LastModified && time.Since(x.lastSeen) < maxConsoleLag
 }
 
 // rereads holds the alerts that are scheduled to be read again. The zero value is empty.
 type rereads struct {
-	byAlert          map[alert.ID]reread
+	list             []*reread       // may include canceled ones; see pending
 	idsPerQuery      retry.QuerySize // how many alerts a query requests
 	nextQueryAt      time.Time       // earliest time of the next query
 	polled           bool            // there was a poll since the last reread
@@ -94,24 +106,43 @@ type rereads struct {
 	verifiedOlderRows  []*alert.Alert
 }
 
-// has reports whether the alert is scheduled to be read again for this cause.
-func (c *rereads) has(id alert.ID, cause rereadCause) bool { return c.byAlert[id].cause == cause }
+// pending returns the rereads that are not canceled.
+func (c *rereads) pending() []*reread {
+	c.list = slices.DeleteFunc(c.list, func(x *reread) bool { return x.canceled })
+	if len(c.list) == 0 {
+		c.list = nil // release the memory of a storm
+	}
+	return c.list
+}
 
-// scheduleReread schedules the alert to be read again. It returns false if maxRereads is reached,
-// or the pipeline reads SCOM's events.
-func (r *reader) scheduleReread(a *alert.Alert, known decide.Known, cause rereadCause) bool {
-	all := &r.rereads
-	now := time.Now()
-	previous, scheduled := all.byAlert[a.ID]
-	noCapacity := !scheduled && len(all.byAlert) >= maxRereads
-	if noCapacity || r.pipeline.cfg.Stream != StreamAlerts { // events cannot be queried by ID
+// put schedules the alert's reread, which replaces any earlier one.
+func (c *rereads) put(w *watch, x reread) {
+	if w.reread == nil {
+		w.reread = new(reread)
+		c.list = append(c.list, w.reread)
+	}
+	*w.reread = x
+}
+
+// canScheduleReread is false if maxRereads is reached, or the pipeline reads SCOM's events, which
+// cannot be queried by ID.
+func (r *reader) canScheduleReread(row *row) bool {
+	hasCapacity := row.watch.reread != nil || len(r.rereads.list) < maxRereads
+	return hasCapacity && r.pipeline.cfg.Stream == StreamAlerts
+}
+
+// scheduleReread schedules the alert to be read again, and reports whether it could.
+func (r *reader) scheduleReread(row *row, cause rereadCause) bool {
+	if !r.canScheduleReread(row) {
 		return false
 	}
-
-	entry := reread{cause: cause, version: a.Version(), stored: known.Last, lastSeen: now}
+	all := &r.rereads
+	now := time.Now()
+	previous := cmp.Or(row.watch.reread, &reread{})
+	entry := reread{cause: cause, version: row.Version(), stored: row.known.Last.Version, lastSeen: now}
 	switch cause {
 	case rereadAfterHold:
-		entry.dueAt = r.query.start.Add(r.pipeline.policy.HoldEnd(a, &r.query.times).Sub(r.query.times.QueryStart) + decide.MaxClockError)
+		entry.dueAt = r.query.start.Add(r.pipeline.policy.HoldEnd(row.Alert, &r.query.times).Sub(r.query.times.QueryStart) + decide.MaxClockError)
 		entry.undeliveredSince = entry.dueAt
 	case rereadInMaintenance: // aligned across alerts and pipelines, so that few queries serve all
 		entry.dueAt = now.Add(watchInterval - now.Sub(now.Truncate(watchInterval)))
@@ -128,41 +159,30 @@ func (r *reader) scheduleReread(a *alert.Alert, known decide.Known, cause reread
 			max(r.cadence.interval, maxUsualPollInterval)+decide.MaxClockError)
 		entry.dueAt = now.Add(maxConsoleLag)
 		entry.undeliveredSince = cmp.Or(previous.undeliveredSince, now.Add(-unreadFor))
-		if cause == rereadAfterLongLookup && len(all.byAlert) <= alert.MaxQueryIDs {
+		if cause == rereadAfterLongLookup && len(all.list) <= alert.MaxQueryIDs {
 			entry.dueAt = now.Add(maxLookupBackoff)
-		} else if cause == rereadAfterBriefLookup && !known.HasLast && !r.pipeline.policy.IsEndState(a.ResolutionState) {
-			entry.raisedAt = alert.MillisOf(a.TimeAdded)
+		} else if cause == rereadAfterBriefLookup && !row.known.Last.Exists() && !r.pipeline.policy.IsEndState(row.ResolutionState) {
+			entry.raisedAt = alert.MillisOf(row.TimeAdded)
 		}
 	case rereadOlderRow:
-		if previous.cause == rereadOlderRow && previous.stored == known.Last {
-			if all.verifyingOlderRows && !known.InFlight {
-				copied := *a
-				all.verifiedOlderRows = append(all.verifiedOlderRows, &copied)
+		if previous.cause == rereadOlderRow && previous.stored == entry.stored {
+			if all.verifyingOlderRows && !row.known.InFlight {
+				all.verifiedOlderRows = append(all.verifiedOlderRows, new(*row.Alert))
 			}
 			return true
 		}
 		entry.dueAt = now.Add(maxConsoleLag)
 	}
-	all.add(entry)
+	all.put(row.watch, entry)
 	return true
-}
-
-func (c *rereads) add(x reread) {
-	if c.byAlert == nil {
-		c.byAlert = map[alert.ID]reread{}
-	}
-	c.byAlert[x.version.ID] = x
 }
 
 // onDecided cancels the reread of an alert whose row was decided without waiting. A duplicate does
 // not cancel the verification of an older row, because it may come from a lagging console.
-func (c *rereads) onDecided(id alert.ID, action decide.Action) {
-	if len(c.byAlert) == 0 {
-		return
-	}
-	awaitsVerification := action == decide.Duplicate && !c.verifyingOlderRows && c.has(id, rereadOlderRow)
+func (c *rereads) onDecided(row *row) {
+	awaitsVerification := row.decision.Action == decide.Duplicate && !c.verifyingOlderRows && row.watch.reread.is(rereadOlderRow)
 	if !awaitsVerification {
-		delete(c.byAlert, id)
+		row.watch.cancelReread()
 	}
 }
 
@@ -173,16 +193,16 @@ func (r *reader) dueRereads(now time.Time) (due []reread) {
 	if queueCapacity < alert.MaxQueryIDs { // wait until a full query fits, instead of one query per post
 		queueCapacity = 0
 	}
-	for id, entry := range r.rereads.byAlert {
-		if entry.cause == rereadQueuedEvent && !r.maintenanceWouldWithdraw(id) {
-			delete(r.rereads.byAlert, id)
+	for _, entry := range r.rereads.pending() {
+		if id := entry.version.ID; entry.cause == rereadQueuedEvent && !r.maintenanceWouldWithdraw(id) {
+			r.watched.edit(id, (*watch).cancelReread)
 			continue
 		}
 		if entry.cause == rereadDeferredEnd {
 			queueCapacity--
 		}
 		if !now.Before(entry.dueAt) && (entry.cause != rereadDeferredEnd || queueCapacity >= 0) {
-			due = append(due, entry)
+			due = append(due, *entry)
 		}
 	}
 	slices.SortFunc(due, func(a, b reread) int {
@@ -198,7 +218,7 @@ func (r *reader) dueRereads(now time.Time) (due []reread) {
 func (r *reader) runDueRereads(ctx context.Context) bool {
 	all := &r.rereads
 	began := time.Now()
-	if len(all.byAlert) == 0 || !all.polled || began.Before(all.nextQueryAt) || r.window.IsMidCatchUp() {
+	if len(all.list) == 0 || !all.polled || began.Before(all.nextQueryAt) || r.window.IsMidCatchUp() {
 		return false
 	}
 	due := r.dueRereads(began)
@@ -232,8 +252,8 @@ func (r *reader) runDueRereads(ctx context.Context) bool {
 func (r *reader) rereadByID(ctx context.Context, ids []alert.ID, cause rereadCause) error {
 	all := &r.rereads
 	now := time.Now()
-	if cause == rereadInMaintenance {
-		r.pipeline.live.reportRereadInterval(now.Sub(all.byAlert[ids[0]].lastSeen))
+	if first := r.watched.get(ids[0]).reread; first.is(rereadInMaintenance) {
+		r.pipeline.live.reportRereadInterval(now.Sub(first.lastSeen))
 	}
 	// A query that verifies older rows is not limited to the configured SCOM groups, because an
 	// alert that is open at the destination is updated even if it has left them.
@@ -250,23 +270,19 @@ func (r *reader) rereadByID(ctx context.Context, ids []alert.ID, cause rereadCau
 	}
 
 	for _, id := range ids {
-		entry, scheduled := all.byAlert[id]
-		switch {
-		case !scheduled || entry.dueAt.After(now):
-			continue
+		switch entry := r.watched.get(id).reread; {
+		case entry == nil || entry.dueAt.After(now):
 		case err != nil || returned[id]:
 			entry.dueAt = now.Add(rereadInterval)
 			entry.undeliveredSince = cmp.Or(entry.undeliveredSince, now)
 		case entry.notReturned && now.Sub(entry.lastSeen) >= maxConsoleLag:
 			// The alert was deleted, or has left the groups.
-			delete(all.byAlert, id)
-			continue
+			r.watched.edit(id, (*watch).cancelReread)
 		default:
 			entry.dueAt = now.Add(maxConsoleLag)
 			entry.undeliveredSince = time.Time{}
 			entry.notReturned = true
 		}
-		all.byAlert[id] = entry
 	}
 	return err
 }
@@ -293,14 +309,13 @@ func (r *reader) acceptOlderRows(ctx context.Context) {
 	if len(rows) == 0 {
 		return
 	}
-	var backdated []alert.Version
+	backdated := Commit{Overwrites: true}
 	for _, a := range rows {
-		known := r.pipeline.withParked(r.pipeline.known(a.ID))
-		backdated = append(backdated, decide.BackdatedEntry(a.Version(), known))
+		if known := r.pipeline.withParked(r.pipeline.known(a.ID)); known.Last.Exists() {
+			backdated.Handled = append(backdated.Handled, decide.Backdated(a.Version(), known))
+		}
 	}
-	err := retry.CommitAccepted(ctx, func(ctx context.Context) error {
-		return r.pipeline.ledger.Amend(ctx, Amendment{Replaced: backdated})
-	})
+	err := retry.CommitAccepted(ctx, func(ctx context.Context) error { return r.pipeline.ledger.Commit(ctx, backdated) })
 	if err != nil {
 		return
 	}
@@ -320,10 +335,7 @@ func (r *reader) limitCursorToRereads(result *pollResult) {
 	all := &r.rereads
 	all.undeliveredSince = time.Time{}
 	all.mayBeOverdue = false
-	if len(all.byAlert) == 0 {
-		all.byAlert = nil // release the memory, because a map never shrinks
-	}
-	for _, entry := range all.byAlert {
+	for _, entry := range all.pending() {
 		count[entry.cause]++
 		if r.limitsCursor(entry) {
 			result.position.Cursor = min(result.position.Cursor, alert.Oldest(entry.raisedAt, entry.version.LastModified)-1)
@@ -348,7 +360,7 @@ func (r *reader) limitCursorToRereads(result *pollResult) {
 
 // mayBeOverdue reports whether the pending reread delays a change that may already be overdue at
 // the destination.
-func (r *reader) mayBeOverdue(x reread) bool {
+func (r *reader) mayBeOverdue(x *reread) bool {
 	switch x.cause {
 	case rereadAfterLongLookup:
 		return !x.notReturned
@@ -365,8 +377,8 @@ func (r *reader) mayBeOverdue(x reread) bool {
 // limitsCursor reports whether the committed cursor must stay before the alert of this reread. It
 // is false for open alerts that may be arbitrarily old. After a restart, the first reconcile finds
 // those alerts instead.
-func (r *reader) limitsCursor(x reread) bool {
-	if x.cause.isLookup() && x.version.State != alert.StateClosed {
+func (r *reader) limitsCursor(x *reread) bool {
+	if x.isForLookup() && x.version.State != alert.StateClosed {
 		return x.cause == rereadAfterBriefLookup && x.version.LastModified >= r.query.times.FirstLookbackFrom
 	}
 	return x.cause != rereadInMaintenance && x.cause != rereadQueuedEvent && x.cause != rereadForReminder

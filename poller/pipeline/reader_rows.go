@@ -1,261 +1,233 @@
 package pipeline
 
 import (
-	"cmp"
 	"context"
+	"unique"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
+	"scomconnector/poller/ledger"
 )
+
+// row is one alert from SCOM on its way through the reader.
+type row struct {
+	*alert.Alert
+	watch *watch
+
+	// Set by gatherInputs.
+	known         decide.Known
+	committed     ledger.Last // known.Last without what is only in flight or in the watch
+	inFlightBatch uint64      // batch of the alert's newest version in flight; zero if there is none
+	tracked       bool        // a version is in the size-limited delivered map or in flight, so the row needs no new entry
+
+	// Set by Policy.Decide.
+	decision decide.Decision
+	next     ledger.Entry
+
+	noWorkflow bool // the row is sent without the fields of its rule or monitor
+}
 
 // processRow evaluates one alert that SCOM has returned, and adds it to the current batch if it
 // must be sent or committed. An error aborts the query.
-func (r *reader) processRow(ctx context.Context, a *alert.Alert) error {
-	if r.pipeline.policy.WatchesResolved(a) {
-		a = r.reopenIfFailed(a)
+func (r *reader) processRow(ctx context.Context, a *alert.Alert) (err error) {
+	r.watched.edit(a.ID, func(w *watch) {
+		w.seenAt = alert.MillisOf(r.query.start)
+		err = r.handleRow(ctx, &row{Alert: a, watch: w})
+	})
+	r.commitBaselinesIfMany(ctx)
+	return err
+}
+
+// handleRow gathers the inputs of the row, has it decided, and carries out the decision.
+func (r *reader) handleRow(ctx context.Context, row *row) error {
+	policy := &r.pipeline.policy
+	if policy.WatchesResolved(row.Alert) {
+		r.gatherEntry(row)
+		row.known.DroppedByMute = r.query.mutes.dropsRuleAlert(row.Alert)
+		row.Alert = policy.ReopenIfFailed(row.Alert, row.known, &r.query.times)
 	}
-	v := a.Version()
-	r.skipped.remove(v.ID)
-	// An operator's send request bypasses the Filter and all rules below.
-	if r.sendRequests.querying[v.ID] {
-		r.updateLastSeen(a, decide.Known{})
-		r.muted.remove(v.ID)
-		return r.processRequestedRow(ctx, a, v)
+	row.watch.uncount()
+	if r.sendRequests.querying[row.ID] { // an operator's send request bypasses all rules
+		return r.processRequestedRow(ctx, row)
 	}
-	if r.pipeline.policy.WithdrawsWaiting {
-		r.withdrawQueuedEvents(a)
+	if policy.WithdrawsWaiting {
+		r.withdrawQueuedEvents(row)
 	}
 
-	inputs := rowInputs{version: v}
-	if !r.gatherInputs(a, &inputs) {
+	r.gatherInputs(row)
+	if r.mustIgnore(row) {
 		return nil
 	}
-	decision := r.decideRow(a, &inputs.known)
-	return r.applyDecision(ctx, a, &inputs, decision)
+	row.decision, row.next = policy.Decide(row.Alert, row.known, &r.query.times)
+	return r.applyDecision(ctx, row)
 }
 
-// reopenIfFailed returns a Resolved alert as New if its rule has failed again.
-func (r *reader) reopenIfFailed(a *alert.Alert) *alert.Alert {
-	var known decide.Known
-	r.addLastVersion(a.Version(), &known)
-	known.Baseline = r.baseline(a.ID)
-	known.DroppedByMute = !r.pipeline.policy.IsOpen(known) && r.isDroppedByMute(a)
-	return r.pipeline.policy.ReopenIfFailed(a, known, &r.query.times)
-}
-
-// rowInputs holds the facts that the reader needs to decide on one row, and to apply the decision.
-type rowInputs struct {
-	version       alert.Version // the row's version
-	known         decide.Known
-	inFlightBatch uint64 // batch of the alert's newest version in flight; zero if there is none
-	tracked       bool   // the alert is in the size-limited delivered map or in flight, so it needs no new entry
-}
-
-// gatherInputs completes inputs for the alert. It returns false if the row must be ignored.
-func (r *reader) gatherInputs(a *alert.Alert, inputs *rowInputs) bool {
-	v := inputs.version
-	r.gatherKnown(a, inputs)
-	if r.keepsEarlierDecision(a, inputs.known) {
-		return false
-	}
-	// Ignore a stale row from a lagging web console while a newer row of the alert waits for its
-	// rule or monitor to be fetched.
-	if inputs.known.AwaitsLookup && !r.pipeline.policy.IsEndState(v.State) && r.rereads.byAlert[v.ID].outdates(v) {
-		return false
-	}
-	inputs.known.ReminderDue = r.evaluateReminder(a, inputs.known)
-	return true
-}
-
-// decideRow returns the policy's decision for the row. A row may have to wait for a hold (the
-// HoldSeconds delay) or a lookup (the fetch of its rule or monitor). decideRow also starts that
-// wait, because the decision changes if too many alerts are waiting already.
-func (r *reader) decideRow(a *alert.Alert, known *decide.Known) decide.Decision {
-	decision := r.keepCloseFiltered(a, *known, r.pipeline.policy.DecideRow(a, *known, &r.query.times))
-	decision = r.keepMutedRepeatUncommitted(a, *known, decision)
-	decision = r.postponeResendAfterMove(a, *known, decision)
-	if decision.Action == decide.Hold && !r.startHold(a, *known) {
-		// There is no capacity to hold the alert, so decide again without a hold.
-		known.HoldQueueFull = true
-		decision = r.pipeline.policy.DecideRow(a, *known, &r.query.times)
-	}
+// applyDecision updates the alert's watch, and then skips, defers or batches the row.
+func (r *reader) applyDecision(ctx context.Context, row *row) error {
 	if r.pipeline.workflowNeeds != (alert.WorkflowNeeds{}) {
-		decision = r.awaitLookup(a, *known, decision)
+		r.planLookup(row)
 	}
-	return decision
-}
-
-// applyDecision updates the reader's memory of the alert, and then skips, defers or batches the row.
-func (r *reader) applyDecision(ctx context.Context, a *alert.Alert, inputs *rowInputs, decision decide.Decision) error {
-	v := inputs.version
-	if r.needsBaseline(a, inputs.known.Last) && decision.Action != decide.VerifyOlder {
-		r.updateBaseline(ctx, a, inputs.known)
-	}
-	if decision.Outcome != alert.OutcomeMuted || r.pipeline.policy.IsEndState(v.State) {
-		r.muted.remove(v.ID)
-		r.countPostponedAsMuted(a, inputs.known)
+	r.updateBaseline(row.ID, row.watch, row.known.Baseline, row.next.Baseline)
+	if row.decision.WaitsForMute {
+		row.watch.muteID = unique.Make(r.query.mutes.covering(row.Alert).ID)
 	}
 
-	switch {
-	case decision.Action != decide.Send && decision.Action != decide.RecordOnly:
-		return r.skipRow(ctx, a, inputs.known, decision)
-	case decision.Action == decide.Send && r.shouldDeferEnd(a, inputs.known) &&
-		r.scheduleReread(a, inputs.known, rereadDeferredEnd):
+	switch action := row.decision.Action; {
+	case action != decide.Send && action != decide.RecordOnly:
+		return r.skipRow(ctx, row)
+	case action == decide.Send && r.shouldDeferEnd(row) && r.scheduleReread(row, rereadDeferredEnd):
 		return nil
-	case !inputs.tracked && !r.capacity.admit(a, v, r.query.start):
-		r.recordUnsent(a, alert.OutcomeOverCapacity)
+	case !row.tracked && !r.capacity.admit(row.Alert, r.query.start):
+		r.recordUnsent(row.Alert, alert.OutcomeOverCapacity)
 		return nil
 	}
-
-	// Never put two versions of an alert into one batch: if the destination rejects
-	// the older version, the newer one must wait behind it.
-	if r.batcher.isFilling(inputs.inFlightBatch) {
-		if err := r.batcher.flush(ctx, nil); err != nil {
-			return err
-		}
-	}
-	if err := r.addToBatch(ctx, a, inputs.known, decision); err != nil {
+	if err := r.addToBatch(ctx, row); err != nil {
 		return err
 	}
-	r.updateLastSeen(a, inputs.known)
-	r.rereads.onDecided(v.ID, decision.Action)
-	r.watchQueuedEvent(a, inputs.known)
+	r.rereads.onDecided(row)
+	r.watchQueuedEvent(row)
 	return nil
 }
 
 // addToBatch adds a new version of an alert to the current batch. With decide.Send it becomes an
-// event. With decide.RecordOnly it is only committed to the delivered map, which stores each
-// alert's last handled version.
-func (r *reader) addToBatch(ctx context.Context, a *alert.Alert, known decide.Known, decision decide.Decision) error {
-	v := a.Version()
+// event. With decide.RecordOnly it is only committed.
+func (r *reader) addToBatch(ctx context.Context, row *row) error {
+	// Never put two versions of an alert into one batch: if the destination rejects
+	// the older version, the newer one must wait behind it.
+	if r.batcher.isFilling(row.inFlightBatch) {
+		if err := r.batcher.flush(ctx, nil); err != nil {
+			return err
+		}
+	}
 	if err := r.batcher.ensureBatch(ctx); err != nil {
 		return err
 	}
-	if decision.Action == decide.RecordOnly {
-		return r.addRecordOnly(ctx, a, known, decision)
+	if row.decision.Action == decide.RecordOnly {
+		return r.addRecordOnly(ctx, row)
 	}
-	if err := r.encodeEvent(ctx, a, known); err != nil {
+
+	if err := r.encodeEvent(ctx, row); err != nil {
 		return err
 	}
-	opensAlert := !r.pipeline.policy.IsEndState(v.State) && !r.pipeline.policy.IsOpen(known)
-	if !known.HasLast || opensAlert {
-		r.filterCount.countPassed(v.ID)
+	policy := &r.pipeline.policy
+	opensAlert := !policy.IsEndState(row.ResolutionState) && !policy.IsOpen(row.known.Last)
+	if !row.known.Last.Exists() || opensAlert {
+		r.pipeline.live.passed.Add(1)
+		row.watch.filtered = false
 	}
 	return nil
 }
 
 // addRecordOnly adds the row's version to the current batch, to be committed without being sent.
-func (r *reader) addRecordOnly(ctx context.Context, a *alert.Alert, known decide.Known, decision decide.Decision) error {
-	v := a.Version()
+func (r *reader) addRecordOnly(ctx context.Context, row *row) error {
 	r.counters.filtered.Inc()
-	r.recordDecision(a, known, decision)
-	r.identities.remember(a)
-	if a.Closed() {
-		r.identities.forget(a.ID)
-	}
-	if err := cmp.Or(r.backfillSeverity(ctx, a, known), r.batcher.addRecordOnly(ctx, v)); err != nil {
+	r.recordDecision(row)
+	r.rememberIdentity(row)
+	r.updateReminder(row)
+	if err := r.batcher.addRecordOnly(ctx, row.next.Last); err != nil {
 		return err
 	}
 
 	// Remember why the version is not sent. The sender checks that the reason still
 	// holds before it commits (see dropIfNeededAgain).
 	policy := &r.pipeline.policy
-	if policy.IsEndState(v.State) && !policy.IsOpen(known) {
-		r.inFlight.setUnsentEnd(v)
-	} else if policy.IsOpen(known) && !known.InFlight && known.Last.State != alert.StateResend {
-		r.inFlight.setUnsentUpdate(v.ID)
+	wasOpen := policy.IsOpen(row.known.Last)
+	if policy.IsEndState(row.ResolutionState) && !wasOpen {
+		r.inFlight.setUnsentEnd(row.Version())
+	} else if wasOpen && !row.known.InFlight && !row.known.Last.NeedsResend() {
+		r.inFlight.setUnsentUpdate(row.ID)
 	}
 	return nil
 }
 
-// skipRow does the bookkeeping for a row that is neither sent nor recorded as sent:
+// skipRow does the bookkeeping for a row whose version is neither sent nor recorded as sent:
 // it counts the row, and schedules a reread where the decision may change later.
-func (r *reader) skipRow(ctx context.Context, a *alert.Alert, known decide.Known, decision decide.Decision) error {
+func (r *reader) skipRow(ctx context.Context, row *row) error {
+	decision := row.decision
 	counter := r.counters.older
 	switch decision.Action {
-	case decide.Hold, decide.AwaitLookupBriefly, decide.AwaitLookup:
+	case decide.Hold:
+		r.startHold(row)
+		return nil
+	case decide.AwaitLookupBriefly, decide.AwaitLookup:
 		return nil
 	case decide.VerifyOlder:
 		counter.Inc()
-		r.scheduleReread(a, known, rereadOlderRow)
+		r.scheduleReread(row, rereadOlderRow)
 		return nil
 	case decide.Duplicate:
 		counter = r.counters.duplicate
-		r.updateLastSeen(a, known)
-		r.storeSentRepeat(ctx, a, known)
-		r.repeats.remember(a)
-		r.overflow.remember(known.Last)
-		r.identities.remember(a)
-		if err := r.backfillSeverity(ctx, a, known); err != nil {
+		if err := r.onDuplicate(ctx, row); err != nil {
 			return err
-		}
-	case decide.Skipped:
-		r.skipped.add(a.ID, r.query.start, decision.Outcome == alert.OutcomeAcknowledged)
-	case decide.FilteredOld:
-		r.pipeline.onFiltered(a)
-	case decide.Filtered, decide.WatchMaintenance:
-		counter = r.counters.filtered
-		if known.Last.IsAttempt() || known.Last.State == alert.StateResend {
-			r.identities.remember(a)
-		}
-		r.pipeline.onFiltered(a)
-		r.filterCount.countFiltered(a.ID, r.query.start)
-	case decide.Ignore:
-		if decision.Outcome == alert.OutcomeMuted {
-			counter = r.counters.filtered
-			r.recordMuted(a, known)
 		}
 	case decide.CoveredByInFlight:
 		counter = r.counters.filtered
-		r.updateLastSeen(a, known)
+		r.updateReminder(row)
+	case decide.Skipped:
+		row.watch.acknowledged = decision.Outcome == alert.OutcomeAcknowledged
+		row.watch.older = !row.watch.acknowledged
+	case decide.FilteredOld:
+		r.pipeline.onFiltered(row.Alert)
+	case decide.Filtered, decide.WatchMaintenance:
+		counter = r.counters.filtered
+		r.pipeline.onFiltered(row.Alert)
+		row.watch.filtered = true
+	case decide.Ignore:
+		if decision.Outcome == alert.OutcomeMuted {
+			counter = r.counters.filtered
+		}
 	}
 
 	counter.Inc()
-	if decision.Outcome != 0 && decision.Outcome != alert.OutcomeMuted {
-		r.recordDecision(a, known, decision)
+	if decision.Outcome != 0 {
+		r.recordDecision(row)
+	}
+	if decision.HidesClose {
+		row.watch.closeHidden = true
+		row.watch.closedAt = row.Version().LastModified
+	}
+	if last := row.known.Last; last.MayBeOpen() && last.Delivery != ledger.Sent { // an earlier post may have succeeded
+		r.rememberIdentity(row)
 	}
 
 	// The end of maintenance mode does not modify an alert, so no poll returns it. Reread such an
 	// alert periodically. That is needless in a pipeline that is limited to SCOM groups, which
 	// already rereads all open alerts just as often.
 	if decision.Action == decide.WatchMaintenance && !r.pipeline.cfg.HasGroups {
-		r.scheduleReread(a, known, rereadInMaintenance)
+		r.scheduleReread(row, rereadInMaintenance)
 	} else {
-		r.rereads.onDecided(a.ID, decision.Action)
-		r.watchQueuedEvent(a, known)
+		r.rereads.onDecided(row)
+		r.watchQueuedEvent(row)
 	}
 	return nil
 }
 
-// startHold schedules the alert to be read again when its hold (Config.Hold) ends. It
-// returns false if the reread cannot be scheduled.
-func (r *reader) startHold(a *alert.Alert, known decide.Known) bool {
-	alreadyHeld := known.OnHold && r.rereads.byAlert[a.ID].version == a.Version()
-	if !r.scheduleReread(a, known, rereadAfterHold) {
-		return false
+// onDuplicate rebuilds the watch of an alert that an earlier pipeline may have sent. It also has the
+// entry committed if that has changed without a new version, as when a mute postpones a reminder.
+func (r *reader) onDuplicate(ctx context.Context, row *row) error {
+	r.updateReminder(row)
+	r.repeats.remember(row)
+	r.overflow.remember(row)
+	r.rememberIdentity(row)
+	if row.known.InFlight || row.Closed() || row.next.Last == row.committed {
+		return nil
 	}
-	if !alreadyHeld {
-		change := r.newChange(a, alert.OutcomeOnHold)
-		change.Delay = r.pipeline.policy.HoldEnd(a, &r.query.times).Sub(change.LastModified)
+	return r.batcher.addCorrection(ctx, row.next.Last)
+}
+
+// startHold schedules the alert to be read again when its hold (Config.Hold) ends.
+func (r *reader) startHold(row *row) {
+	if !row.known.OnHold || row.watch.reread.version != row.Version() {
+		change := r.newChange(row.Alert, alert.OutcomeOnHold)
+		change.Delay = r.pipeline.policy.HoldEnd(row.Alert, &r.query.times).Sub(change.LastModified)
 		r.pipeline.record.AddChange(change)
 	}
-	return true
+	r.scheduleReread(row, rereadAfterHold)
 }
 
 // shouldDeferEnd reports whether a resolved or closed alert should be skipped now and reread later,
 // because the pager's queue is long and new alerts need its capacity.
-func (r *reader) shouldDeferEnd(a *alert.Alert, known decide.Known) bool {
-	return r.pipeline.policy.IsPager && r.pipeline.policy.IsEndState(a.ResolutionState) &&
-		!known.InFlight && r.inFlight.alertCount() >= longQueueLength
-}
-
-// backfillSeverity records the severity of an open alert if its entry in the delivered map has
-// none. Such entries come from older releases, or from the other node of a two-node cluster.
-func (r *reader) backfillSeverity(ctx context.Context, a *alert.Alert, known decide.Known) error {
-	policy := &r.pipeline.policy
-	if !policy.TracksSeverity() || known.InFlight || !policy.IsOpen(known) ||
-		known.SeverityToExceed != alert.SeverityUnknown || a.Severity == alert.SeverityUnknown {
-		return nil
-	}
-	return r.batcher.addSeverityUpdate(ctx, alert.SeverityUpdate{ID: a.ID, Severity: a.Severity})
+func (r *reader) shouldDeferEnd(row *row) bool {
+	return r.pipeline.policy.IsPager && r.pipeline.policy.IsEndState(row.ResolutionState) &&
+		!row.known.InFlight && r.inFlight.alertCount() >= longQueueLength
 }

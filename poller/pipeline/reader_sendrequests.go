@@ -100,36 +100,39 @@ func (r *reader) cancelSendRequests(ctx context.Context, gone []alert.ID) {
 }
 
 // processRequestedRow sends a requested alert in its current state, even if it was sent before.
-func (r *reader) processRequestedRow(ctx context.Context, a *alert.Alert, v alert.Version) error {
-	r.sendRequests.querying[v.ID] = false // a console may return the same row twice
-	if r.isInFlight(v.ID) {
+func (r *reader) processRequestedRow(ctx context.Context, row *row) error {
+	r.sendRequests.querying[row.ID] = false // a console may return the same row twice
+	if r.isInFlight(row.ID) {
 		return nil
 	}
 
-	known := r.pipeline.known(v.ID)
-	switch {
-	case known.HasLast && known.Last.LastModified > v.LastModified:
+	policy := &r.pipeline.policy
+	row.known = r.pipeline.known(row.ID)
+	switch last := row.known.Last; {
+	case last.IsNewerThan(row.Version()):
 		// The row is older than the delivered version. The request stays, and is retried until SCOM
 		// returns a current row, or a later query confirms that the older row is valid.
-		r.scheduleReread(a, known, rereadOlderRow)
+		r.scheduleReread(row, rereadOlderRow)
 		return nil
-	case !known.HasLast && !r.capacity.reserve():
-		r.recordUnsent(a, alert.OutcomeOverCapacity)
+	case !last.Exists() && !r.capacity.reserve():
+		r.recordUnsent(row.Alert, alert.OutcomeOverCapacity)
 		return nil
 	}
 
-	r.noWorkflow = r.pipeline.attachWorkflow(a) < r.pipeline.workflowNeeds.Mapping &&
-		!r.pipeline.policy.IsEndState(v.State)
+	row.noWorkflow = r.pipeline.attachWorkflow(row.Alert) < r.pipeline.workflowNeeds.Mapping &&
+		!policy.IsEndState(row.ResolutionState)
 	// The alert's workflow (its rule or monitor) may not be fetched yet. An operator is waiting, so
 	// postpone the alert only once for that lookup.
-	if r.noWorkflow && r.lookups.byAlert[v.ID].elapsed() < sendRequestRetryDelay/2 {
-		r.requestLookup(a, r.pipeline.workflowNeeds.Max(), true)
+	if row.noWorkflow && row.watch.lookup.elapsed() < sendRequestRetryDelay/2 {
+		r.requestLookup(row, r.pipeline.workflowNeeds.Max(), true)
 		return nil
 	}
 
 	if err := r.batcher.ensureBatch(ctx); err != nil {
 		return err
 	}
-	r.rereads.onDecided(v.ID, decide.Send)
-	return r.encodeEvent(ctx, a, decide.Known{})
+	row.watch.cancelReread()
+	row.known = decide.Known{} // the event opens the alert anew
+	row.next.Last = policy.Opened(row.Alert)
+	return r.encodeEvent(ctx, row)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 const (
@@ -222,8 +223,7 @@ func (c *vanishedTracker) applyConfirmation() (applied bool) {
 		c.inheritedCount = 0
 	}
 	maps.DeleteFunc(c.confirmed, func(id alert.ID, v alert.Version) bool {
-		recorded, _ := c.pipeline.ledger.Sent(id)
-		return recorded != v
+		return c.pipeline.ledger.Entry(id).Last.Version != v
 	})
 	c.pipeline.live.set(func(s *Status) { s.VanishedConfirmed = len(c.confirmed) })
 	return applied
@@ -235,8 +235,7 @@ func (c *vanishedTracker) isCurrent(v alert.Version) bool {
 	if _, pending := c.inFlight.newest(v.ID); pending {
 		return false
 	}
-	sent, ok := c.pipeline.ledger.Sent(v.ID)
-	return ok && sent == v
+	return c.pipeline.ledger.Entry(v.ID).Last.Version == v
 }
 
 // updateAbsences stores the alerts that the pass found absent. It returns the alerts that have been
@@ -276,15 +275,15 @@ func (c *vanishedTracker) reportUnconfirmed(count, open int) (anyWaits bool) {
 
 // searchTitles looks up, in the local history, the names of the alerts that the last pass did not
 // find in SCOM. Some destinations need the name in order to close an alert. Alerts that have an
-// entry in identities need no search, and the same set of alerts is not searched for twice in a
+// identity need no search, and the same set of alerts is not searched for twice in a
 // row.
 //
 // The search runs in the background. Nothing waits for it, because only a later pass closes these
 // alerts.
-func (c *vanishedTracker) searchTitles(ctx context.Context, identities map[alert.ID]string) {
+func (c *vanishedTracker) searchTitles(ctx context.Context, watches *watched) {
 	ids := map[alert.ID]bool{}
 	for id := range c.missed {
-		if identities[id] == "" {
+		if w := watches.get(id); w.sentOrZero().identity == "" {
 			ids[id] = true
 		}
 	}
@@ -321,7 +320,7 @@ const groomedAlertName = "closed in SCOM (groomed)"
 // sent version, so that the alert is sent again if it reappears.
 func vanishedAlertClose(v alert.Version) *alert.Alert {
 	return &alert.Alert{
-		ID: v.ID, LastModified: v.Modified().Time(), ResolutionState: alert.StateClosed,
+		ID: v.ID, LastModified: v.LastModified.Time(), ResolutionState: alert.StateClosed,
 		Name: groomedAlertName, Description: "SCOM no longer shows this alert, neither open nor closed.",
 	}
 }
@@ -340,7 +339,7 @@ func (c *vanishedTracker) parkManualCloses(ctx context.Context, batches *batcher
 	hash := sha256.New()
 	for _, v := range gone {
 		hash.Write(v.ID[:])
-		list = append(list, item{ID: v.ID.String(), LastModified: v.Modified().String()})
+		list = append(list, item{ID: v.ID.String(), LastModified: v.LastModified.String()})
 	}
 	payload, err := json.Marshal(list)
 	if err != nil {
@@ -373,7 +372,7 @@ func (c *vanishedTracker) commitManualCloses(ctx context.Context, batches *batch
 		}
 		delete(c.manualCloses, key)
 		for _, v := range gone {
-			if err := batches.addRecordOnly(ctx, vanishedAlertClose(v).Version()); err != nil {
+			if err := batches.addRecordOnly(ctx, ledger.Last{Version: vanishedAlertClose(v).Version(), Delivery: ledger.Sent}); err != nil {
 				return err
 			}
 		}

@@ -33,7 +33,7 @@ func (r *reader) waitForDestination(ctx context.Context) bool {
 	case <-r.batcher.gate.opened():
 		// No lookups of alerts' rules or monitors ran while we were blocked, so that time does not
 		// count towards their timeouts.
-		for _, l := range r.lookups.byAlert {
+		for _, l := range r.lookups.list {
 			l.startedAt = time.Now().Add(-max(l.elapsed()-time.Since(blockedAt), 0))
 		}
 		return true
@@ -49,7 +49,7 @@ func (r *reader) sleep(ctx context.Context, d time.Duration) bool {
 	if r.inStep {
 		r.cadence.catchUpDuration = 0
 	}
-	for deadline := time.Now().Add(d); len(r.lookups.byAlert) > 0; d = time.Until(deadline) {
+	for deadline := time.Now().Add(d); len(r.lookups.list) > 0; d = time.Until(deadline) {
 		queryNow := r.advanceLookups(ctx)
 		if r.retries.failing() {
 			break

@@ -14,35 +14,34 @@ import (
 // The caller must read the delivered map (each alert's last committed version) after this call, not
 // before. The sender first records its attempt to post in that map, and then checks whether the
 // event is withdrawn. So either the sender sees the withdrawal, or the caller sees the attempt.
-func (r *reader) withdrawQueuedEvents(a *alert.Alert) {
-	entry, waits := r.inFlight.getUnlessWithdrawn(a.ID)
+func (r *reader) withdrawQueuedEvents(row *row) {
+	entry, waits := r.inFlight.getUnlessWithdrawn(row.ID)
 	if !waits || entry.requested {
 		return
 	}
 
-	committed := r.pipeline.known(a.ID)
-	committed.Baseline = r.baseline(a.ID)
+	committed := r.pipeline.known(row.ID)
+	row.watch.addUncommitted(&committed.Entry)
 	committed.MayBeOutsideGroups = r.query.ignoresGroups
-	committed.Muted = r.isMuted(a)
-	committed.DroppedByMute = r.isDroppedByMute(a)
-	r.pipeline.attachWorkflow(a)
+	r.query.mutes.addInputs(row.Alert, &committed)
+	r.pipeline.attachWorkflow(row.Alert)
 
 	needlessReminder := entry.eventKinds == onlyReminders &&
-		r.pipeline.policy.WithdrawsReminder(a, entry.newest, committed)
-	if needlessReminder || r.pipeline.policy.Withdraws(a, entry.newest, committed, &r.query.times) {
-		r.inFlight.withdraw(a.ID)
+		r.pipeline.policy.WithdrawsReminder(row.Alert, entry.newest, committed)
+	if needlessReminder || r.pipeline.policy.Withdraws(row.Alert, entry.newest, committed, &r.query.times) {
+		r.inFlight.withdraw(row.ID)
 	}
-	if lastSeen, found := r.reminders.byAlert[a.ID]; found && needlessReminder && committed.Muted {
-		r.withholdReminder(a, lastSeen)
+	if needlessReminder && committed.Muted && row.watch.sent != nil {
+		row.watch.sent.reminder.repeat = decide.WithheldByMute(row.Alert, committed)
 	}
 }
 
 // watchQueuedEvent schedules a query by ID for an alert whose queued event would page someone. The
 // event must be withdrawn if the alert enters maintenance mode, but no poll reports that
 // maintenance mode has begun.
-func (r *reader) watchQueuedEvent(a *alert.Alert, k decide.Known) {
-	if r.pipeline.policy.WithdrawsWaiting && r.rereads.byAlert[a.ID].cause == 0 && r.maintenanceWouldWithdraw(a.ID) {
-		r.scheduleReread(a, k, rereadQueuedEvent)
+func (r *reader) watchQueuedEvent(row *row) {
+	if r.pipeline.policy.WithdrawsWaiting && row.watch.reread == nil && r.maintenanceWouldWithdraw(row.ID) {
+		r.scheduleReread(row, rereadQueuedEvent)
 	}
 }
 
@@ -58,8 +57,7 @@ func (r *reader) maintenanceWouldWithdraw(id alert.ID) bool {
 // waitsToPage reports whether the alert has a queued event that would open it at the destination.
 func (r *reader) waitsToPage(id alert.ID) bool {
 	entry, waits := r.inFlight.getUnlessWithdrawn(id)
-	return waits && !r.pipeline.policy.IsEndState(entry.newest.State) &&
-		!r.pipeline.policy.IsOpen(r.pipeline.known(id))
+	return waits && !r.pipeline.policy.IsEndState(entry.newest.State) && !r.pipeline.isOpen(id)
 }
 
 // dropIfWithdrawn reports whether the event is withdrawn, and if so removes it from the versions in
@@ -75,7 +73,9 @@ func (p *Pipeline) dropIfWithdrawn(e *alert.Event, f *inFlight) bool {
 // discard stops tracking versions in flight that will be neither posted nor committed, and counts
 // them as filtered.
 func (p *Pipeline) discard(f *inFlight, versions ...alert.Version) {
-	f.removeCommitted(versions)
+	for _, v := range versions {
+		f.discard(v.ID)
+	}
 	p.metrics.rowCounters(p.cfg.Stream).filtered.Add(float64(len(versions)))
 }
 

@@ -418,7 +418,7 @@ func TestAfterAnUnfinishedFirstReadNothingIsVouchedForBeforeAPass(t *testing.T) 
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, func(c *Config) { c.InitialLookback = time.Minute })
 		open := r.scom.set(1, alert.StateNew, 0)
-		r.state.get(func(s *fakeState) { s.sent[open.ID] = open })
+		r.state.get(func(s *fakeState) { s.sent[open.ID] = asSent(open) })
 		r.pass(time.Second)
 		r.scom.set(1, alert.StateClosed, 0)
 		r.pass(5 * time.Minute)

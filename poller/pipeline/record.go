@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 )
 
 // nopRecord is a Record that discards everything, for a pipeline that has no Record.
@@ -20,6 +21,18 @@ func (r *reader) recordUnsent(a *alert.Alert, outcome alert.Outcome, detail ...s
 		c.Detail = detail[0]
 	}
 	r.pipeline.record.AddChange(c)
+}
+
+// recordDecision notes in the Record why a row is not sent.
+func (r *reader) recordDecision(row *row) {
+	change := r.newChange(row.Alert, row.decision.Outcome)
+	change.Provisional = row.decision.Action == decide.CoveredByInFlight
+	change.RepeatCause = row.decision.RepeatCause
+	if id, end := r.query.mutes.responsible(row.Alert, row.decision); id != "" {
+		change.Detail = id
+		change.Delay = r.clock.at(end).Sub(change.LastModified)
+	}
+	r.pipeline.record.AddChange(change)
 }
 
 // newChange returns the history entry for an alert whose outcome the reader has just decided.

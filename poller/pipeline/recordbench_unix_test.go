@@ -12,6 +12,7 @@ import (
 
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 	"scomconnector/publisher/normalise"
 )
 
@@ -39,7 +40,7 @@ func BenchmarkRecorded(b *testing.B) {
 			done := make(chan struct{})
 			s := newState()
 			s.room = 1 << 40
-			s.sent = make(map[alert.ID]alert.Version, b.N)
+			s.sent = make(map[alert.ID]ledger.Last, b.N)
 			cfg := Defaults()
 			cfg.Name, cfg.ReconcileInterval = "default", 0
 			enc, err := normalise.Compile(normalise.Config{ManagementGroup: "MG"})

@@ -27,7 +27,7 @@ func (r *rig) shelve(v alert.Version, change func(*ParkedEntry)) alert.ID {
 	}
 	r.state.get(func(s *fakeState) {
 		s.parked[p.Key] = p
-		s.sent[v.ID] = v
+		s.sent[v.ID] = asSent(v)
 	})
 	return p.Key
 }

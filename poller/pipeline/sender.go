@@ -52,9 +52,9 @@ type sender struct {
 
 	// Two stored flags that this pipeline must clear. The field after each flag is the condition
 	// for clearing that flag. The retry queue must also be empty.
-	replayPending    bool // ledger.FlagReplay was set at the start, and is still set
+	replayPending    bool // ledger.Flags.Replay was set at the start, and is still set
 	caughtUp         bool // a poll has read SCOM up to the present
-	newFilterPending bool // ledger.FlagNewFilter was set at the start, and is still set
+	newFilterPending bool // ledger.Flags.NewFilter was set at the start, and is still set
 	noReconcileDue   bool // the last poll finished while no reconcile (check of all open alerts) was required
 
 	// Current failures, and the alarms that report them.
@@ -106,8 +106,8 @@ func newSender(p *Pipeline, scomClock *clock, versions *inFlight, workQueue *que
 	s.selfEvents.rejected = map[string]rejectedSelfEvent{}
 
 	s.target = p.ledger.Position()
-	s.replayPending = p.ledger.IsRaised(ledger.FlagReplay)
-	s.newFilterPending = p.ledger.IsRaised(ledger.FlagNewFilter)
+	s.replayPending = p.ledger.Flags().Replay
+	s.newFilterPending = p.ledger.Flags().NewFilter
 	p.live.mu.Lock()
 	p.live.inFlight = versions
 	p.live.clock = scomClock
@@ -267,11 +267,7 @@ func (s *sender) prepareBatch(ctx context.Context, b *batch) ([]alert.Event, err
 	events, replaced := s.retryQueue.QueueBehindRejected(b.events)
 	s.pipeline.discard(s.inFlight, replaced...)
 	s.addRecordOnly(b.recordOnly)
-	for _, update := range b.severities {
-		if s.pipeline.ledger.Severity(update.ID) == alert.SeverityUnknown {
-			s.uncommitted.amendment.Severities = append(s.uncommitted.amendment.Severities, update)
-		}
-	}
+	s.uncommitted.corrections = append(s.uncommitted.corrections, b.corrections...)
 	return events, nil
 }
 
@@ -321,13 +317,15 @@ func (s *sender) finishWork(w work) {
 // addRecordOnly adds versions that need no post to the next commit. It drops a version if an older
 // version of the same alert is in the retry queue. If the newer version were committed, the alert
 // would count as handled, and a crash would lose the undelivered event.
-func (s *sender) addRecordOnly(versions []alert.Version) {
-	for _, v := range versions {
-		if !s.retryQueue.Has(v.ID) {
-			s.uncommitted.recordOnly = append(s.uncommitted.recordOnly, v)
-		} else {
-			s.inFlight.removeCommitted([]alert.Version{v})
+func (s *sender) addRecordOnly(versions []ledger.Last) {
+	for _, last := range versions {
+		if s.retryQueue.Has(last.ID) {
+			s.inFlight.discard(last.ID)
+			continue
 		}
+		// The reader has assumed that all earlier versions would be delivered.
+		last.Severity = cmp.Or(s.pipeline.ledger.Entry(last.ID).Last.Severity, last.Severity)
+		s.uncommitted.recordOnly = append(s.uncommitted.recordOnly, last)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // This file has the sender's bookkeeping for events that the destination has accepted, or does not
@@ -13,8 +14,7 @@ import (
 // onChangeAccepted adds an accepted change of an alert to the next commit, the local record of
 // alerts, and the metrics. scomNow is the time by SCOM's clock, and localNow by this node's.
 func (s *sender) onChangeAccepted(e *alert.Event, endpoint, receipt string, scomNow, localNow alert.Millis) {
-	s.uncommitted.sent = append(s.uncommitted.sent, e.Version)
-	s.queueSeverityUpdate(e)
+	s.uncommitted.sent = append(s.uncommitted.sent, s.delivered(e))
 	s.pipeline.firing.onAccepted(e, s.pipeline.encoder)
 	s.recordDelivered(e, endpoint, receipt, scomNow, localNow)
 	if scomNow > e.LastModified && s.pipeline.cfg.Stream == StreamAlerts {
@@ -28,11 +28,10 @@ func (s *sender) onChangeAccepted(e *alert.Event, endpoint, receipt string, scom
 // request.
 func (s *sender) onUnneeded(e *alert.Event, scomNow, localNow alert.Millis) {
 	if s.pipeline.policy.IsEndState(e.State) && slices.Contains(s.pipeline.sendRequests.List(), e.ID) {
-		s.uncommitted.sent = append(s.uncommitted.sent, e.Version)
+		s.uncommitted.sent = append(s.uncommitted.sent, s.delivered(e))
 	} else {
-		s.uncommitted.recordOnly = append(s.uncommitted.recordOnly, e.Version)
+		s.uncommitted.recordOnly = append(s.uncommitted.recordOnly, s.delivered(e))
 	}
-	s.queueSeverityUpdate(e)
 	s.recordUnneeded(e, scomNow, localNow)
 }
 
@@ -40,8 +39,7 @@ func (s *sender) onUnneeded(e *alert.Event, scomNow, localNow alert.Millis) {
 // as record-only (handled, but not counted as sent), because the ledger would otherwise count the
 // same change as delivered twice.
 func (s *sender) onReminderAccepted(e *alert.Event, endpoint, receipt string, localNow alert.Millis) {
-	s.uncommitted.recordOnly = append(s.uncommitted.recordOnly, e.Version)
-	s.queueSeverityUpdate(e)
+	s.uncommitted.recordOnly = append(s.uncommitted.recordOnly, s.delivered(e))
 	s.pipeline.record.AddChange(alert.Change{
 		Version:  e.Version,
 		Facts:    e.Facts,
@@ -53,14 +51,13 @@ func (s *sender) onReminderAccepted(e *alert.Event, endpoint, receipt string, lo
 	})
 }
 
-// queueSeverityUpdate notes the severity that the alert has at the destination after the event, if
-// the ledger has a different one. commitAmendment stores it.
-func (s *sender) queueSeverityUpdate(e *alert.Event) {
-	recorded := s.pipeline.ledger.Severity(e.ID)
-	if severity := s.pipeline.policy.SeverityAfter(e, recorded); severity != recorded {
-		s.uncommitted.amendment.Severities = append(s.uncommitted.amendment.Severities,
-			alert.SeverityUpdate{ID: e.ID, Severity: severity})
+// delivered returns what to commit for an event that the destination has accepted, or does not need.
+func (s *sender) delivered(e *alert.Event) ledger.Last {
+	var recorded ledger.Last
+	if e.IsUpdate { // no other event depends on it, and a storm should not pay for the lookup
+		recorded = s.pipeline.ledger.Entry(e.ID).Last
 	}
+	return s.pipeline.policy.Delivered(e, recorded)
 }
 
 // acceptedCounts counts the accepted events of one post, by kind.

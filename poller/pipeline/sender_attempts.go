@@ -4,11 +4,12 @@ import (
 	"context"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // If the destination may have an alert, it must also get the alert's close, whatever the Filter
-// says by then. So before it first posts an alert, the sender commits a mark: an entry in the
-// delivered map (the last delivered version of each alert) that says "may have been delivered".
+// says by then. So before it first posts an alert, the sender commits a mark: a version in the
+// delivered map that says "may have been delivered".
 // Where that map may be incomplete, the reader sends a close as a precaution.
 
 // minStormBatch is the batch size that indicates an alert storm. From this size on, a second commit
@@ -22,7 +23,7 @@ func (s *sender) prepareEvents(ctx context.Context, events []alert.Event) error 
 	if s.pipeline.policy.MaySkipMarks() && len(events) >= minStormBatch {
 		return nil
 	}
-	var marks []alert.Version
+	var marks []ledger.Last
 	for i := range events {
 		if mark, needed := s.prepareEvent(&events[i]); needed {
 			marks = append(marks, mark)
@@ -34,14 +35,11 @@ func (s *sender) prepareEvents(ctx context.Context, events []alert.Event) error 
 // prepareEvent sets the event's fields that depend on what the destination already has of the
 // alert, according to the delivered map. It returns the mark that must be committed before the
 // event is posted, if one is needed.
-func (s *sender) prepareEvent(e *alert.Event) (mark alert.Version, needed bool) {
+func (s *sender) prepareEvent(e *alert.Event) (mark ledger.Last, needed bool) {
 	policy := &s.pipeline.policy
 	known := s.pipeline.known(e.ID)
 	if policy.TracksSeverity() {
 		known = s.pipeline.withParked(known)
-	}
-	if policy.IsPager {
-		known.Baseline = s.pipeline.storedBaseline(e.ID)
 	}
 	return policy.PreparePost(e, known)
 }
@@ -49,7 +47,7 @@ func (s *sender) prepareEvent(e *alert.Event) (mark alert.Version, needed bool) 
 // commitAttempts commits that the destination may have the alerts that these events open, so that a
 // crash or a lost response loses no close.
 func (s *sender) commitAttempts(ctx context.Context, events []alert.Event) error {
-	var marks []alert.Version
+	var marks []ledger.Last
 	for i := range events {
 		if mark, ok := s.pipeline.policy.AttemptMark(events[i].Version, s.pipeline.known(events[i].ID)); ok {
 			marks = append(marks, mark)
@@ -59,7 +57,7 @@ func (s *sender) commitAttempts(ctx context.Context, events []alert.Event) error
 }
 
 // commitMarks writes the marks, if there are any, to the delivered map.
-func (s *sender) commitMarks(ctx context.Context, marks []alert.Version) error {
+func (s *sender) commitMarks(ctx context.Context, marks []ledger.Last) error {
 	if len(marks) == 0 {
 		return nil
 	}
@@ -71,15 +69,14 @@ func (s *sender) commitMarks(ctx context.Context, marks []alert.Version) error {
 // nodes' states has since shown the alert to be open at the destination. Or the alert has since
 // been marked to be sent again. In both cases the version is removed from inFlight, and a reconcile
 // (the check of all open alerts) reads the alert again.
-func (s *sender) dropIfNeededAgain(v alert.Version) bool {
-	entry, _ := s.inFlight.get(v.ID)
-	opened := entry.unsentEnd != nil && *entry.unsentEnd == v &&
-		s.pipeline.policy.IsOpen(s.pipeline.known(v.ID))
-	marked := entry.hasUnsentUpdate && s.pipeline.known(v.ID).Last.State == alert.StateResend
+func (s *sender) dropIfNeededAgain(last ledger.Last) bool {
+	entry, _ := s.inFlight.get(last.ID)
+	opened := entry.unsentEnd != nil && *entry.unsentEnd == last.Version && s.pipeline.isOpen(last.ID)
+	marked := entry.hasUnsentUpdate && s.pipeline.known(last.ID).Last.NeedsResend()
 	if !opened && !marked {
 		return false
 	}
-	s.inFlight.removeCommitted([]alert.Version{v})
+	s.inFlight.discard(last.ID)
 	s.pipeline.hasNewMarks.Store(true)
 	return true
 }

@@ -25,6 +25,7 @@ func (s *sender) setTarget(result pollResult) {
 	s.target.Started = s.target.Started || result.position.Started
 	s.target.Floor = result.position.Floor
 	s.target.Cursor = max(s.target.Cursor, result.position.Cursor)
+	s.target.EvaluatedUpTo = max(s.target.EvaluatedUpTo, result.position.EvaluatedUpTo)
 	s.forgetBefore = result.forgetBefore
 	s.noReconcileDue = result.position.Started
 	if result.upToDate {
@@ -37,7 +38,7 @@ func (s *sender) setTarget(result pollResult) {
 // commitProgress commits the uncommitted work, and moves the cursor as far as all earlier changes
 // are delivered.
 func (s *sender) commitProgress(ctx context.Context) error {
-	if err := s.commitAmendment(ctx); err != nil {
+	if err := s.commitSetBack(ctx); err != nil {
 		return err
 	}
 
@@ -46,11 +47,12 @@ func (s *sender) commitProgress(ctx context.Context) error {
 	s.uncommitted.recordOnly = slices.DeleteFunc(s.uncommitted.recordOnly, s.dropIfNeededAgain)
 	pos := s.pipeline.ledger.Position()
 	resendMarks := s.uncommitted.marksAfterMerge(s.pipeline)
-	c := Commit{Sent: s.uncommitted.sent, Handled: slices.Concat(s.uncommitted.recordOnly, resendMarks)}
+	c := Commit{Sent: s.uncommitted.sent, Handled: slices.Concat(s.applicableCorrections(), s.uncommitted.recordOnly, resendMarks)}
 	s.addPosition(&c, pos)
 	s.addClearedFlags(&c)
 
-	if len(c.Sent)+len(c.Handled)+len(c.Cleared) == 0 && c.Cursor == 0 && c.ForgetBefore == 0 && !c.FirstReadDone {
+	movesPosition := c.Cursor != 0 || c.EvaluatedUpTo != 0 || c.ForgetBefore != 0 || c.FirstReadDone
+	if len(c.Sent)+len(c.Handled) == 0 && c.Flags == nil && !movesPosition {
 		return nil
 	}
 	// A delivered version makes its alert's parked entries (events set aside for an operator)
@@ -67,6 +69,14 @@ func (s *sender) commitProgress(ctx context.Context) error {
 		s.pipeline.hasNewMarks.Store(true)
 	}
 	return nil
+}
+
+// applicableCorrections returns the corrections whose versions are still the committed ones. Any
+// other would undo a mark.
+func (s *sender) applicableCorrections() []ledger.Last {
+	all := s.uncommitted.corrections
+	s.uncommitted.corrections = nil
+	return slices.DeleteFunc(all, func(last ledger.Last) bool { return !s.pipeline.known(last.ID).Last.Is(last.Version) })
 }
 
 // addPosition adds the new cursor to the commit, and the time before which the delivered map may
@@ -92,39 +102,34 @@ func (s *sender) addPosition(c *Commit, pos Position) {
 		c.Cursor = 0
 		c.ForgetBefore = 0
 	}
+	if s.target.EvaluatedUpTo > pos.EvaluatedUpTo {
+		c.EvaluatedUpTo = s.target.EvaluatedUpTo
+	}
 	c.ForgetBefore = max(c.ForgetBefore, s.forgetBefore)
 	s.forgetBefore = 0
 }
 
 // addClearedFlags makes the commit clear the stored flags whose work is complete.
 func (s *sender) addClearedFlags(c *Commit) {
-	if s.replayPending && s.caughtUp && s.retryQueueLen() == 0 {
-		c.Cleared = []string{ledger.FlagReplay}
-		s.replayPending = false
-	}
-	if s.newFilterPending && s.noReconcileDue && s.retryQueueLen() == 0 {
-		c.Cleared = append(c.Cleared, ledger.FlagNewFilter)
-		s.newFilterPending = false
+	clearsReplay := s.replayPending && s.caughtUp
+	clearsNewFilter := s.newFilterPending && s.noReconcileDue
+	if s.retryQueueLen() == 0 && (clearsReplay || clearsNewFilter) {
+		c.Flags = &ledger.FlagEdit{From: ledger.Flags{Replay: clearsReplay, NewFilter: clearsNewFilter}, To: ledger.Flags{}}
+		s.replayPending = s.replayPending && !clearsReplay
+		s.newFilterPending = s.newFilterPending && !clearsNewFilter
 	}
 }
 
-// commitAmendment commits the changes that a normal commit cannot make: it stores severities, and
-// moves the cursor back if the cursor was ahead of SCOM's clock. It must precede the main commit,
-// so that a crash between the two does not cause an accepted severity to be sent again.
-func (s *sender) commitAmendment(ctx context.Context) error {
-	if to := s.pipeline.setBacks.pop(); to != 0 {
-		s.uncommitted.amendment.SetBackTo = to
-		s.target.Cursor = min(s.target.Cursor, to)
-		s.target.Floor = min(s.target.Floor, to)
-	}
-	if s.uncommitted.amendment.SetBackTo == 0 && len(s.uncommitted.amendment.Severities) == 0 {
+// commitSetBack moves the cursor back if the reader has found it ahead of SCOM's clock.
+func (s *sender) commitSetBack(ctx context.Context) error {
+	to := s.pipeline.setBacks.pop()
+	if to == 0 {
 		return nil
 	}
-	err := s.retryLedgerWrite(ctx, func(ctx context.Context) error {
-		return s.pipeline.ledger.Amend(ctx, s.uncommitted.amendment)
-	})
-	s.uncommitted.amendment = Amendment{}
-	return err
+	s.target.Cursor = min(s.target.Cursor, to)
+	s.target.Floor = min(s.target.Floor, to)
+	s.target.EvaluatedUpTo = min(s.target.EvaluatedUpTo, to)
+	return s.commit(ctx, Commit{SetBackTo: to})
 }
 
 // endsPipeline reports whether err means that the ledger accepts nothing more from this pipeline.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/ledger"
 )
 
 const (
@@ -68,7 +67,7 @@ func newFiringCache(deps Deps) *firingCache {
 	cache := &firingCache{
 		alerts: map[alert.ID]cachedEvent{}, alarms: map[string]cachedEvent{}, ended: map[alert.ID]cachedEvent{},
 		nextRoundAt: time.Now().Add(refreshInterval),
-		complete:    !deps.Ledger.Position().Started || len(deps.Ledger.Open()) == 0,
+		complete:    !deps.Ledger.Position().Started || len(slices.Collect(deps.Ledger.Open())) == 0,
 	}
 	if cache.complete { // there is nothing to refresh
 		cache.lastFullRound = time.Now()
@@ -222,7 +221,7 @@ func (s *sender) beginRefreshRound(cache *firingCache) (begun bool) {
 // in flight.
 func (s *sender) alertState(id alert.ID) (open, sending bool) {
 	_, sending = s.inFlight.newest(id)
-	return s.pipeline.policy.IsOpen(s.pipeline.known(id)), sending
+	return s.pipeline.isOpen(id), sending
 }
 
 // refreshBody returns the current body for an event of the round, or nil if the event must not be
@@ -231,8 +230,9 @@ func (s *sender) refreshBody(cache *firingCache, e alert.Event) []byte {
 	if e.Kind != kindRefresh {
 		alarm := cache.alarms[e.Kind]
 		justCleared := s.pipeline.encoder.HasEnded(alarm.body) && time.Since(alarm.cachedAt) <= maxEndRefreshAge
-		isOver := !s.pipeline.ledger.IsRaised(e.Kind) && !justCleared
-		if isOver || s.pipeline.ledger.IsRaised(ledger.UnconfirmedKind(e.Kind)) {
+		raised, unconfirmed := s.pipeline.ledger.Alarm(e.Kind)
+		isOver := !raised && !justCleared
+		if isOver || unconfirmed {
 			return nil
 		}
 		return alarm.body

@@ -12,6 +12,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/ledger"
 )
 
 // ResendResult is the result of sending a parked event again. A parked event is one that could not
@@ -151,9 +152,7 @@ func (p *Pipeline) readByID(ctx context.Context, id alert.ID) (a *alert.Alert, u
 	_, err = p.source.Poll(ctx, alert.Query{IDs: []alert.ID{id}}, func(row alert.Row) error {
 		unusable = row.Err
 		if unusable == nil {
-			known := p.known(id)
-			known.Baseline = p.storedBaseline(id)
-			a = p.policy.ReopenIfFailed(new(*row.Alert), known, &decide.Times{})
+			a = p.policy.ReopenIfFailed(new(*row.Alert), p.known(id), &decide.Times{})
 		}
 		return nil
 	})
@@ -170,7 +169,7 @@ func (p *Pipeline) readByID(ctx context.Context, id alert.ID) (a *alert.Alert, u
 // has since reopened the alert, the destination does not have it open, and the Filter excludes it.
 func (p *Pipeline) reopensExcluded(parked alert.Version, a *alert.Alert) bool {
 	return p.policy.IsEndState(parked.State) && !p.policy.IsEndState(a.ResolutionState) &&
-		!p.policy.IsOpen(p.known(a.ID)) && !p.encoder.Wants(a)
+		!p.isOpen(a.ID) && !p.encoder.Wants(a)
 }
 
 // handleResend serves a request of Resend. It returns an error only if the pipeline must stop.
@@ -193,10 +192,10 @@ func (s *sender) resendParked(ctx context.Context, r *resendRequest) (ResendResu
 	entry := r.entry
 	v := r.event.Version
 	events := []alert.Event{r.event}
-	sent, known := s.pipeline.ledger.Sent(v.ID)
+	sent := s.pipeline.ledger.Entry(v.ID).Last
 	// If SCOM's current version is already committed, it replaces all parked versions of its alert,
 	// even those with later timestamps.
-	isNewest := sent == v && !r.usesStoredEvent
+	isNewest := sent.Is(v) && !r.usesStoredEvent
 	finish := func(outcome ResendOutcome) (ResendResult, error) {
 		upTo := v
 		if isNewest {
@@ -208,8 +207,8 @@ func (s *sender) resendParked(ctx context.Context, r *resendRequest) (ResendResu
 	// was parked more than maxConsoleLag ago, the explanation is instead that SCOM's clock was set
 	// back.
 	consoleLags := !isNewest && entry.Version.LastModified > v.LastModified && time.Since(entry.At) < maxConsoleLag
-	outdated := consoleLags || sent.LastModified > v.LastModified || s.pipeline.hasEndInFlight(&r.event, s.inFlight)
-	wouldReopen := v.State != alert.StateClosed && (!known || sent.State == alert.StateClosed)
+	outdated := consoleLags || sent.IsNewerThan(v) || s.pipeline.hasEndInFlight(&r.event, s.inFlight)
+	wouldReopen := v.State != alert.StateClosed && !sent.MayBeOpen()
 	switch {
 	case !s.pipeline.ledger.IsParked(entry.Key):
 		return ResendResult{Outcome: ResendSuperseded}, nil
@@ -219,7 +218,7 @@ func (s *sender) resendParked(ctx context.Context, r *resendRequest) (ResendResu
 		return ResendResult{}, fmt.Errorf("%w: its response was out of date", ErrSCOMUnreadable)
 	}
 
-	if err := s.markBeforeResend(ctx, events, sent, known); err != nil {
+	if err := s.markBeforeResend(ctx, events, sent); err != nil {
 		return ResendResult{}, err
 	}
 	delivery := s.publishResend(ctx, r, events)
@@ -247,8 +246,9 @@ func (s *sender) resendParked(ctx context.Context, r *resendRequest) (ResendResu
 	s.onResendAccepted(r, delivery)
 	if isNewest {
 		// The reader will not send this version again, so nothing else commits its severity.
-		s.queueSeverityUpdate(&r.event)
-		if err := s.commitAmendment(ctx); err != nil {
+		r.event.Repeat = sent.Repeat
+		s.uncommitted.corrections = append(s.uncommitted.corrections, s.delivered(&r.event))
+		if err := s.commitProgress(ctx); err != nil {
 			return ResendResult{}, err
 		}
 	}
@@ -257,17 +257,17 @@ func (s *sender) resendParked(ctx context.Context, r *resendRequest) (ResendResu
 
 // markBeforeResend notes in the delivered map (the last delivered version of each alert) that an
 // event is about to be posted, if such a mark is needed. events holds that one event. sent is the
-// alert's entry in the map, and known says whether there is one.
-func (s *sender) markBeforeResend(ctx context.Context, events []alert.Event, sent alert.Version, known bool) error {
+// alert's version in the map.
+func (s *sender) markBeforeResend(ctx context.Context, events []alert.Event, sent ledger.Last) error {
 	v := events[0].Version
 	switch {
-	case known && sent.State == v.State:
+	case sent.Exists() && !sent.NeedsResend() && sent.State == v.State:
 		// A mark would only cause the alert to be sent twice.
-	case s.pipeline.policy.IsOpen(s.pipeline.known(v.ID)) && !s.pipeline.policy.IsPager:
+	case s.pipeline.policy.IsOpen(sent) && !s.pipeline.policy.IsPager:
 		// The post changes the alert's state at the destination, but not in the map. Without a
 		// mark, the reader would send nothing if the alert then returned to the state in the map.
-		return s.commitMarks(ctx, []alert.Version{v.AsUnknownState()})
-	case known || s.pipeline.ledger.RemainingCapacity() > s.pipeline.cfg.ReservedForErrors:
+		return s.commitMarks(ctx, []ledger.Last{sent.InDoubt(v)})
+	case sent.Exists() || s.pipeline.ledger.RemainingCapacity() > s.pipeline.cfg.ReservedForErrors:
 		// Only the reader may use the map's last entries, which are reserved for alerts of severity
 		// error.
 		return s.prepareEvents(ctx, slices.Clone(events))

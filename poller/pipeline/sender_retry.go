@@ -10,6 +10,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/rejections"
 )
 
@@ -109,7 +110,7 @@ func (s *sender) retryEvents(ctx context.Context, events []alert.Event) (down bo
 		case rejections.ActionReport:
 			s.reportRejected(&action.Event, action.Rejection)
 		case rejections.ActionUnneeded:
-			s.uncommitted.recordOnly = append(s.uncommitted.recordOnly, action.Event.Version)
+			s.uncommitted.recordOnly = append(s.uncommitted.recordOnly, s.delivered(&action.Event))
 			s.recordUnneeded(&action.Event, s.clock.now(), alert.MillisOf(time.Now()))
 		case rejections.ActionPark:
 			because := "accepts others"
@@ -239,7 +240,7 @@ func (s *sender) park(ctx context.Context, entries []ParkedEntry) (unparked []Pa
 	c := Commit{Parked: slices.Clone(entries)}
 	for _, p := range entries {
 		if p.Version.LastModified != 0 {
-			c.Handled = append(c.Handled, p.Version)
+			c.Handled = append(c.Handled, s.pipeline.known(p.Version.ID).Last.With(p.Version, ledger.Sent))
 		}
 	}
 	for {

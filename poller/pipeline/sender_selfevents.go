@@ -8,7 +8,6 @@ import (
 	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
-	"scomconnector/poller/ledger"
 )
 
 const (
@@ -110,9 +109,10 @@ func (s *sender) alarmInput(now time.Time) alarms.Input {
 	input.CanTest = input.DestinationDown && !s.retryQueue.HasProbe() && len(s.testEvent()) > 0
 	input.StateOf = func(kind string) alarms.AlarmState {
 		retryState := s.selfEvents.rejected[kind]
+		raised, unconfirmed := s.pipeline.ledger.Alarm(kind)
 		return alarms.AlarmState{
-			Open:         s.pipeline.ledger.IsRaised(kind),
-			Unconfirmed:  s.pipeline.ledger.IsRaised(ledger.UnconfirmedKind(kind)),
+			Open:         raised,
+			Unconfirmed:  unconfirmed,
 			MissingEvent: s.pipeline.firing.isAlarmMissing(kind),
 			Rejected:     retryState.count > 0,
 			NotBefore:    retryState.notBefore,
@@ -143,8 +143,10 @@ func (s *sender) sendSelfEvents(ctx context.Context, now time.Time, events []ale
 	isUndelivered := func(kind string) bool { return !delivered[kind] }
 	c.Raised = slices.DeleteFunc(c.Raised, isUndelivered)
 	c.Cleared = slices.DeleteFunc(c.Cleared, isUndelivered)
-	if err := s.commitAlarms(ctx, c); err != nil {
-		return err
+	if len(c.Raised)+len(c.Cleared) > 0 {
+		if err := s.commit(ctx, c); err != nil {
+			return err
+		}
 	}
 
 	s.selfEvents.retryPending = len(pending) > 0
@@ -258,35 +260,20 @@ const clearOrphansTimeout = 5 * time.Second
 func (s *sender) markUnconfirmed(ctx context.Context, c Commit) error {
 	var marks []string
 	for _, kind := range slices.Concat(c.Raised, c.Cleared) {
-		if !s.pipeline.ledger.IsRaised(ledger.UnconfirmedKind(kind)) {
-			marks = append(marks, ledger.UnconfirmedKind(kind))
+		if _, unconfirmed := s.pipeline.ledger.Alarm(kind); !unconfirmed {
+			marks = append(marks, kind)
 		}
 	}
 	if len(marks) == 0 {
 		return nil
 	}
 	err := retry.CommitAccepted(ctx, func(ctx context.Context) error {
-		return s.pipeline.ledger.Commit(ctx, Commit{Raised: marks})
+		return s.pipeline.ledger.Commit(ctx, Commit{Unconfirmed: marks})
 	})
 	if endsPipeline(err) {
 		return err
 	}
 	return nil
-}
-
-// commitAlarms commits that the destination has accepted the events that raise and clear the given
-// alarms, and removes the marks of markUnconfirmed.
-func (s *sender) commitAlarms(ctx context.Context, c Commit) error {
-	kinds := slices.Concat(c.Raised, c.Cleared)
-	if len(kinds) == 0 {
-		return nil
-	}
-	for _, kind := range kinds {
-		if s.pipeline.ledger.IsRaised(ledger.UnconfirmedKind(kind)) {
-			c.Cleared = append(c.Cleared, ledger.UnconfirmedKind(kind))
-		}
-	}
-	return s.commit(ctx, c)
 }
 
 // clearOrphanedAlarms clears the open alarms that no pipeline could clear under the new settings.

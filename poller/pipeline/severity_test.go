@@ -17,7 +17,7 @@ func TestNoSeverityIsStoredWhereEveryChangeIsSent(t *testing.T) {
 		}
 		r.begin()
 		set(0, alert.Error)
-		if got := r.p.ledger.Severity(id(0)); got != alert.Error {
+		if got := r.p.ledger.Entry(id(0)).Last.Severity; got != alert.Error {
 			t.Errorf("with open-close, the stored severity is %v, want Error", got)
 		}
 
@@ -26,7 +26,7 @@ func TestNoSeverityIsStoredWhereEveryChangeIsSent(t *testing.T) {
 		set(0, alert.Warning)
 		set(1, alert.Warning)
 		for n := range 2 {
-			if got := r.p.ledger.Severity(id(n)); got != alert.SeverityUnknown {
+			if got := r.p.ledger.Entry(id(n)).Last.Severity; got != alert.SeverityUnknown {
 				t.Errorf("with all, the stored severity of alert %d is %v, want none", n, got)
 			}
 		}

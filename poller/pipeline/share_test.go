@@ -221,7 +221,7 @@ func TestNewAlertsDoNotWaitForTheRereadsOfAStorm(t *testing.T) {
 			if median, worst := d[len(d)/2], d[len(d)-1]; median > time.Second || worst > 5*time.Second {
 				t.Errorf("%d pipelines: new alerts took %v (median), at worst %v", pipelines, median, worst)
 			}
-			if _, sent := s.state.ledger().Sent(late.ID); !sent {
+			if !s.state.ledger().Entry(late.ID).Last.Exists() {
 				t.Errorf("%d pipelines: a row of the storm that SCOM showed late is not sent", pipelines)
 			}
 			if used := s.scom.meter.take(); used.busy > 24*time.Second {

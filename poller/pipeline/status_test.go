@@ -368,7 +368,7 @@ func TestTheLedgerCountsWhatTheLAMHasTaken(t *testing.T) {
 			t.Errorf("%d accepted and %d counted, %d parked, %d remembered; want 9, 9, 2, 11", got, r.state.count, len(r.state.parked), len(r.state.sent))
 		}
 		for n := range 3 {
-			if got, want := r.state.sent[id(n)], r.scom.last()[id(n)]; got != want {
+			if got, want := r.state.sent[id(n)].Version, r.scom.last()[id(n)]; got != want {
 				t.Errorf("remembered %v, want the repeat %v", got, want)
 			}
 		}

@@ -31,7 +31,8 @@ func TestSCOMIsAskedOnceMoreBeforeTheAlarm(t *testing.T) {
 		r.pass(r.cfg.OutageAlertAfter - 5*time.Second)
 		r.scom.setFault(nil)
 		for range 30 {
-			if r.pass(time.Second); r.p.ledger.IsRaised(alarms.KindSCOMOutage) {
+			r.pass(time.Second)
+			if raised, _ := r.p.ledger.Alarm(alarms.KindSCOMOutage); raised {
 				t.Error("the alarm was raised after the outage")
 				break
 			}

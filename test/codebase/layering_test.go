@@ -13,18 +13,18 @@ import (
 )
 
 // mayImport says which other folders the packages of a folder may import. A package belongs to the longest folder that contains it, and
-// may import the rest of that folder, poller/alert and poller/kit. An entry that ends with a slash includes the folders below it.
+// may import the rest of that folder, poller/alert, poller/ledger and poller/kit. An entry that ends with a slash includes the folders below it.
 var mayImport = map[string][]string{
 	"poller/alert":           {},
 	"poller/kit":             {},
 	"poller/decide":          {},
 	"poller/rejections":      {},
 	"poller/window":          {"poller/decide"},
-	"poller/ledger":          {"poller/decide"},
+	"poller/ledger":          {},
 	"poller/alarms":          {},
 	"poller/source":          {"poller/pipeline", "publisher/normalise"},
 	"poller/share":           {"poller/window"},
-	"poller/pipeline":        {"poller/decide", "poller/rejections", "poller/window", "poller/share", "poller/ledger", "poller/alarms"},
+	"poller/pipeline":        {"poller/decide", "poller/rejections", "poller/window", "poller/share", "poller/alarms"},
 	"poller/scom":            {},
 	"poller/writeback":       {},
 	"poller/syncback":        {},
@@ -50,7 +50,7 @@ var mayImport = map[string][]string{
 }
 
 // standardOnly may import no other module: every package, or other people's programs, would depend on it.
-var standardOnly = []string{"poller/alert", "poller/kit/human", "poller/kit/wording", "api/v1"}
+var standardOnly = []string{"poller/alert", "poller/ledger", "poller/kit/human", "poller/kit/wording", "api/v1"}
 
 // folderOf is the key of mayImport that a package belongs to; "." if there is none.
 func folderOf(pkg string) string {
@@ -72,7 +72,7 @@ var fakes = []string{
 var fakeMayImport = map[string][]string{
 	"cluster/clustertest": {
 		"cluster", "cluster/peer", "cluster/state", "cluster/raftnode", "cluster/raftnode/folder", "cluster/raftnode/claims", "poller/alert",
-		"test/pipenet", "test/memdisk",
+		"poller/ledger", "test/pipenet", "test/memdisk",
 	},
 	"test/browser":    {"test/rig", "test/testmain"},
 	"test/pipenet":    {},
@@ -156,7 +156,7 @@ func checkImport(t *testing.T, from, imp string) {
 		if own != "cmd/scomconnector" && own != "cmd/demo" {
 			t.Errorf("%s imports the fake %s: only tests and the demo may", from, to)
 		}
-	case !slices.ContainsFunc(slices.Concat(mayImport[own], []string{own, "poller/alert", "poller/kit"}), covers):
+	case !slices.ContainsFunc(slices.Concat(mayImport[own], []string{own, "poller/alert", "poller/ledger", "poller/kit"}), covers):
 		t.Errorf("%s imports %s, but %s may import only %v: declare an interface, and let cmd/daemon connect the two", from, to, own, mayImport[own])
 	}
 }

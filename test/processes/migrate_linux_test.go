@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/cluster"
+	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/raftnode"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
@@ -267,11 +268,11 @@ func fillState(p *rig.Testbed, pr *rig.Process, requests int) {
 		now := alert.MillisOf(at.Add(time.Duration(i) * time.Second))
 		c := state.Commit{Pipeline: "alerts/default", Start: i == 0, Cursor: now, Floor: now - 1000}
 		for k := range 200 {
-			c.Sent = append(c.Sent, alert.Version{ID: number(i*1000 + k), LastModified: now})
+			c.Sent = append(c.Sent, clustertest.Sent(alert.Version{ID: number(i*1000 + k), LastModified: now})...)
 		}
 		for k := range 10 {
 			v := alert.Version{ID: number(i*1000 + 500 + k), LastModified: now}
-			c.Handled = append(c.Handled, v)
+			c.Handled = append(c.Handled, clustertest.Sent(v)...)
 			c.Parked = append(c.Parked, state.Parked{
 				Key:          v.ID,
 				Version:      v,

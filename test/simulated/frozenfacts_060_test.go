@@ -6,6 +6,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 )
@@ -14,8 +15,8 @@ import (
 
 // A pager that was down is tested at the start, although no alert waits.
 var frozenPostsFail = frozenFact{
-	name:   "posts-fail",
-	stored: "flag:posts-fail",
+	name:    "posts-fail",
+	hasFlag: func(f ledger.Flags) bool { return f.Faults.Post.IsActive() },
 	past: func(v *vendorSite) {
 		v.untilMinute(55)
 		v.server.SetFaults(publishertest.Faults{Status: http.StatusServiceUnavailable})
@@ -46,9 +47,9 @@ func (v *vendorSite) startsAndRaisesEarly(kind string) {
 }
 
 var frozenUnreadFor = frozenFact{
-	name:   "unread-for",
-	stored: "flag:unread-for-",
-	site:   slowAlarms,
+	name:    "unread-for",
+	hasFlag: func(f ledger.Flags) bool { return f.Faults.Poll.IsActive() },
+	site:    slowAlarms,
 	past: func(v *vendorSite) {
 		v.untilMinute(40)
 		v.consoles[0].SetFaults(scomtest.Faults{Status: http.StatusServiceUnavailable})
@@ -57,9 +58,9 @@ var frozenUnreadFor = frozenFact{
 }
 
 var frozenAwayFor = frozenFact{
-	name:   "away-for",
-	stored: "flag:away-for-",
-	site:   slowAlarms,
+	name:    "away-for",
+	hasFlag: func(f ledger.Flags) bool { return f.Faults.Post.Lasted > time.Second },
+	site:    slowAlarms,
 	past: func(v *vendorSite) {
 		v.untilMinute(40)
 		v.server.SetFaults(publishertest.Faults{Status: http.StatusServiceUnavailable})
@@ -70,8 +71,7 @@ var frozenAwayFor = frozenFact{
 
 // A mute holds back its alerts until its end at minute 91, and then they page.
 var frozenMutes = frozenFact{
-	name:   "mutes",
-	stored: "disk swap",
+	name: "mutes",
 	past: func(v *vendorSite) {
 		selection := v1.MuteSelection{Host: "sql07", Alert: "disk full", Destination: "d"}
 		v.orderMute(selection, 80*time.Minute, "disk swap")

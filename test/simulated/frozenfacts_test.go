@@ -1,10 +1,8 @@
 package simulated
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -14,6 +12,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/ledger"
@@ -26,8 +25,8 @@ import (
 // A frozenFact is a baseline or flag in a data folder. Each has its own folder, since one flag's fault would hide the effect of another.
 // Only effect may change: the other fields describe the hour that the folders record.
 type frozenFact struct {
-	name       string // of its folder in testdata/nodes
-	stored     string // a text that a folder must have to be frozen
+	name       string                  // of its folder in testdata/nodes
+	hasFlag    func(ledger.Flags) bool // must hold for a folder to be frozen; may be nil
 	site       site
 	serviceNow bool                // the destination is ServiceNow instead of PagerDuty
 	keys       string              // further keys of the destination, each with a comma behind it
@@ -36,8 +35,8 @@ type frozenFact struct {
 	effect     func(v *vendorSite) // at minute 61, with the node stopped on a release's folder
 }
 
-// The state stores baselines and flags without understanding them, so a folder would still open after their spelling has changed. Only
-// their effect shows that they are read. The files in testdata/nodes are never written again.
+// A folder would still open if a migration dropped a baseline or a flag. Only their effect shows
+// that they are read. The files in testdata/nodes are never written again.
 func TestBaselinesAndFlagsOfEveryReleaseKeepTheirEffect(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for _, f := range []frozenFact{
@@ -110,29 +109,25 @@ func (f frozenFact) freeze(t *testing.T, path string) {
 		t.Fatal(err)
 	}
 	f.afterPast(t, t.TempDir(), func(v *vendorSite) {
-		if !v.hasStored(f.stored) {
-			v.t.Fatalf("the folder lacks %q", f.stored)
+		if flags := v.storedFlags(); f.hasFlag != nil && !f.hasFlag(flags) {
+			v.t.Fatalf("the folder lacks its flag: %+v", flags)
 		}
 		zipFolder(v.t, v.dataDir, path)
 	})
 }
 
-// hasStored reports whether any file in the node's data folder contains the text.
-func (w *world) hasStored(text string) bool {
+// storedFlags returns the flags of the destination in the stopped node's data folder.
+func (w *world) storedFlags() ledger.Flags {
 	w.t.Helper()
-	found := false
-	err := filepath.WalkDir(w.dataDir, func(file string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
-		}
-		content, err := os.ReadFile(file)
-		found = found || bytes.Contains(content, []byte(text))
-		return err
-	})
+	st, err := folder.Peek(w.dataDir)
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	return found
+	p, found := st.Pipeline("alerts/d")
+	if !found {
+		w.t.Fatalf("the folder has only %+v", st.Pipelines())
+	}
+	return p.Flags
 }
 
 func (w *world) untilMinute(n int) { w.pass(time.Until(frozenMinute(n))) }
@@ -205,9 +200,9 @@ func (w *world) editFrozen(n int) {
 
 // A rewind that had to wait for SCOM still sends the older alert that has changed in its period.
 var frozenReplay = frozenFact{
-	name:   "replay",
-	stored: "flag:replay",
-	before: func(v *vendorSite) { v.raiseFrozen(scomtest.Alert{}, 1, 2) },
+	name:    "replay",
+	hasFlag: func(f ledger.Flags) bool { return f.Replay },
+	before:  func(v *vendorSite) { v.raiseFrozen(scomtest.Alert{}, 1, 2) },
 	past: func(v *vendorSite) {
 		v.untilMinute(30)
 		v.editFrozen(1)
@@ -227,7 +222,7 @@ var frozenReplay = frozenFact{
 // alerts at each start anyway, so only the stored flag shows the difference.
 var frozenSelection = frozenFact{
 	name:       "selection",
-	stored:     "flag:selection-",
+	hasFlag:    func(f ledger.Flags) bool { return f.SelectionChecksum != 0 },
 	site:       site{settings: `"ReconcileMinutes": 1440,`},
 	serviceNow: true,
 	keys:       `"Filter": "owner != 'lab'", "Computers": ["sql07.contoso.com", "sql08.contoso.com"],`,
@@ -241,8 +236,8 @@ var frozenSelection = frozenFact{
 		v.start("primary")
 		v.pass(time.Minute)
 		v.stop("primary")
-		if v.hasStored(ledger.FlagNewFilter) {
-			v.t.Errorf("the node has stored %q, although its settings are unchanged", ledger.FlagNewFilter)
+		if v.storedFlags().NewFilter {
+			v.t.Error("the node has stored a new Filter, although its settings are unchanged")
 		}
 	},
 }
@@ -250,7 +245,7 @@ var frozenSelection = frozenFact{
 // A wider Filter that had to wait for SCOM still reaches an open alert behind the cursor.
 var frozenNewFilter = frozenFact{
 	name:       "new-filter",
-	stored:     "flag:new-filter",
+	hasFlag:    func(f ledger.Flags) bool { return f.NewFilter },
 	site:       site{settings: `"ReconcileMinutes": 1440,`},
 	serviceNow: true, // a pager reconciles at each start anyway
 	keys:       `"Filter": "owner != 'lab'",`,
@@ -272,9 +267,9 @@ var frozenNewFilter = frozenFact{
 
 // A reconcile that has long failed is a finding at once.
 var frozenReconcileFails = frozenFact{
-	name:   "reconcile-fails",
-	stored: "flag:reconcile-fails",
-	site:   site{settings: `"ReconcileMinutes": 10,`},
+	name:    "reconcile-fails",
+	hasFlag: func(f ledger.Flags) bool { return f.ReconcileFails },
+	site:    site{settings: `"ReconcileMinutes": 10,`},
 	past: func(v *vendorSite) {
 		v.raiseFrozen(scomtest.Alert{}, 1)
 		v.untilMinute(13)
@@ -288,9 +283,9 @@ var frozenReconcileFails = frozenFact{
 
 // Vanished alerts still wait for a confirmation, although no reconcile can count them again.
 var frozenVanished = frozenFact{
-	name:   "vanished",
-	stored: "flag:vanished-5",
-	site:   site{settings: `"ReconcileMinutes": 10,`},
+	name:    "vanished",
+	hasFlag: func(f ledger.Flags) bool { return f.Vanished == 5 },
+	site:    site{settings: `"ReconcileMinutes": 10,`},
 	past: func(v *vendorSite) {
 		v.raiseFrozen(scomtest.Alert{}, 0, 1, 2, 3, 4, 5)
 		v.untilMinute(15)
@@ -307,8 +302,8 @@ var frozenVanished = frozenFact{
 
 // Alerts that were skipped after a restore still wait to be accepted.
 var frozenSkipped = frozenFact{
-	name:   "skipped",
-	stored: "flag:skipped-3",
+	name:    "skipped",
+	hasFlag: func(f ledger.Flags) bool { return f.Skipped == 3 },
 	before: func(v *vendorSite) {
 		v.raiseFrozen(scomtest.Alert{}, 1, 2, 3)
 		rig.WriteSecret(v.t, v.folder("primary"), settings.RestoredFileName, "")
@@ -324,11 +319,11 @@ var frozenSkipped = frozenFact{
 
 // The console that was in use is trusted, although the alert that proved its management group is gone.
 var frozenConsole = frozenFact{
-	name:   "console",
-	stored: "flag:console-",
-	site:   site{consoles: 2, scom: scom2019, settings: named},
-	before: func(v *vendorSite) { v.consoles[1].SetFaults(scomtest.Faults{Status: 503}) },
-	past:   func(v *vendorSite) { v.raiseFrozen(scomtest.Alert{}, 1) },
+	name:    "console",
+	hasFlag: func(f ledger.Flags) bool { return len(f.Consoles) > 0 },
+	site:    site{consoles: 2, scom: scom2019, settings: named},
+	before:  func(v *vendorSite) { v.consoles[1].SetFaults(scomtest.Faults{Status: 503}) },
+	past:    func(v *vendorSite) { v.raiseFrozen(scomtest.Alert{}, 1) },
 	effect: func(v *vendorSite) {
 		v.group.Delete(frozenID(1))
 		v.raiseFrozen(scomtest.Alert{}, 2)
@@ -338,9 +333,9 @@ var frozenConsole = frozenFact{
 
 // An incident that the API has once shown proves the API key, although all later alerts are suppressed.
 var frozenShown = frozenFact{
-	name:   "shown",
-	stored: "flag:shown-" + frozenID(1),
-	keys:   `"SyncBack": ["close"], "ApiUrl": "http://127.0.0.9", "ApiKey": "plain:` + recipeSecrets["pagerduty-api-key"] + `",`,
+	name:    "shown",
+	hasFlag: func(f ledger.Flags) bool { return f.KnownAlert.String() == frozenID(1) },
+	keys:    `"SyncBack": ["close"], "ApiUrl": "http://127.0.0.9", "ApiKey": "plain:` + recipeSecrets["pagerduty-api-key"] + `",`,
 	past: func(v *vendorSite) {
 		v.raiseFrozen(scomtest.Alert{}, 1)
 		v.untilMinute(20)
@@ -358,7 +353,7 @@ var frozenShown = frozenFact{
 // Only an alert that has ended at the destination since SCOM was to follow is a finding.
 var frozenClosesSince = frozenFact{
 	name:       "closes-since",
-	stored:     "flag:closes-since-",
+	hasFlag:    func(f ledger.Flags) bool { return !f.ClosesSince.IsZero() },
 	serviceNow: true,
 	keys:       `"SyncBack": [],`,
 	past: func(v *vendorSite) {

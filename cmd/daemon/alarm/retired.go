@@ -10,7 +10,6 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
-	"scomconnector/poller/ledger"
 )
 
 // unsharedAlarms tracks the alarms that the pipelines raise while no other member is reachable. If
@@ -39,7 +38,7 @@ func (w *Watcher) updateUnshared(view cluster.View, in Settings) {
 func (w *Watcher) pipelineAlarmsExcept(known []open, view cluster.View, in Settings) (all []open) {
 	for _, d := range in.Cluster.Pipelines() {
 		info, _ := view.State.Pipeline(d.Pipeline())
-		for _, kind := range ledger.OpenAlarms(info.Raised) {
+		for _, kind := range info.OpenAlarms() {
 			all = append(all, open{Destination: d.Name, Cluster: w.sender.clusterName(in), Kind: kind})
 		}
 	}

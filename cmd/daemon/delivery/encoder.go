@@ -8,7 +8,6 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/ledger"
 	"scomconnector/publisher/normalise"
 )
 
@@ -45,7 +44,7 @@ func (c *clientSet) newEncoder(r *Runner, term cluster.Term, spec *pipelineSpec)
 	// their open alarms have signatures without that name, and earlyNormaliser must clear them.
 	if r.state.ManagementGroup() == "" {
 		info, _ := r.state.Pipeline(spec.name)
-		for _, kind := range ledger.OpenAlarms(info.Raised) {
+		for _, kind := range info.OpenAlarms() {
 			raisedEarly[kind] = true
 		}
 	}

@@ -18,9 +18,8 @@ func (r *Runner) setFlags(
 	pipeline string, edit func(*ledger.Flags),
 ) error {
 	p, _ := r.state.Pipeline(pipeline)
-	op := state.Commit{Pipeline: pipeline, Rewinds: p.Rewinds}
-	op.Raised, op.Cleared = ledger.EditFlags(p.Raised, edit)
-	if len(op.Raised)+len(op.Cleared) == 0 {
+	op := state.Commit{Pipeline: pipeline, Rewinds: p.Rewinds, Flags: p.Flags.Edit(edit)}
+	if op.Flags == nil {
 		return nil
 	}
 	if res, err := propose(ctx, op); err != nil || res.Err != nil {
@@ -32,7 +31,7 @@ func (r *Runner) setFlags(
 // flags returns the facts about a pipeline that the replicated state keeps; see setFlags.
 func (r *Runner) flags(pipeline string) ledger.Flags {
 	p, _ := r.state.Pipeline(pipeline)
-	return ledger.DecodeFlags(p.Raised)
+	return p.Flags
 }
 
 // flagChangedSelection makes a pipeline evaluate the open alerts again if the settings that select
@@ -78,7 +77,7 @@ func (s *supervisor) updateFlags(ctx context.Context) {
 func (r *Runner) admittedConsoles() (all []string) {
 	for _, p := range r.state.Pipelines() {
 		if p.RemovedAt.IsZero() { // the flags of a removed pipeline are outdated
-			all = append(all, ledger.DecodeFlags(p.Raised).Consoles...)
+			all = append(all, p.Flags.Consoles...)
 		}
 	}
 	return all

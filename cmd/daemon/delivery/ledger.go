@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
+	"slices"
 	"time"
 
 	"scomconnector/cluster"
@@ -13,6 +15,7 @@ import (
 	"scomconnector/cmd/daemon/trace"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/pipeline"
 )
 
@@ -65,48 +68,26 @@ func (l *termLedger) LastMerge() time.Time {
 // Position returns how far the pipeline has delivered.
 func (l *termLedger) Position() pipeline.Position {
 	p, _ := l.state.Pipeline(l.pipeline)
-	return pipeline.Position{Started: p.Started, Cursor: p.Cursor, Floor: p.Floor, Rewound: p.Rewinds > 0}
+	return pipeline.Position{Started: p.Started, Cursor: p.Cursor, Floor: p.Floor, EvaluatedUpTo: p.EvaluatedUpTo, Rewound: p.Rewinds > 0}
 }
 
-// Sent returns the last sent version of an alert. It may be marked as unconfirmed or as due to be
-// sent again; see alert.Version.
-func (l *termLedger) Sent(id alert.ID) (alert.Version, bool) { return l.state.Sent(l.pipeline, id) }
+// Entry returns the alert's entry in the delivered map.
+func (l *termLedger) Entry(id alert.ID) ledger.Entry { return l.state.Entry(l.pipeline, id) }
 
-// Open returns the alerts that were sent and have not been closed since.
-func (l *termLedger) Open() []alert.Version { return l.state.OpenAlerts(l.pipeline) }
+// Open yields the alerts that were sent and have not been closed since.
+func (l *termLedger) Open() iter.Seq[ledger.Last] { return l.state.OpenAlerts(l.pipeline) }
+
+// Flags returns the pipeline's flags.
+func (l *termLedger) Flags() ledger.Flags {
+	p, _ := l.state.Pipeline(l.pipeline)
+	return p.Flags
+}
 
 // RemainingCapacity returns for how many more alerts a sent version can be stored.
 func (l *termLedger) RemainingCapacity() int { return l.state.RemainingCapacity(l.pipeline) }
 
 // IsParked reports whether the entry is parked, that is, set aside for an operator as undeliverable.
 func (l *termLedger) IsParked(key alert.ID) bool { return l.state.HasParked(l.pipeline, key) }
-
-// Severity returns the stored severity that an alert must exceed to count as more severe.
-func (l *termLedger) Severity(id alert.ID) alert.Severity { return l.state.Severity(l.pipeline, id) }
-
-// Amend commits the corrections that Commit cannot make, such as a lower cursor. It uses as many
-// commands as it needs.
-func (l *termLedger) Amend(ctx context.Context, a pipeline.Amendment) error {
-	for {
-		replaced := min(len(a.Replaced), state.MaxAmendEntries)
-		severities := min(len(a.Severities), state.MaxAmendEntries)
-		err := l.propose(ctx, state.Amend{
-			Pipeline:   l.pipeline,
-			Rewinds:    l.rewinds,
-			SetBack:    a.SetBackTo,
-			Replaced:   a.Replaced[:replaced],
-			Severities: a.Severities[:severities],
-		})
-		a.Replaced = a.Replaced[replaced:]
-		a.Severities = a.Severities[severities:]
-		switch {
-		case errors.Is(err, state.ErrNotFound): // the pipeline has never committed, so there is nothing to correct
-			return nil
-		case err != nil || len(a.Replaced)+len(a.Severities) == 0:
-			return err
-		}
-	}
-}
 
 // ParkedEntry returns the undeliverable event or row that was set aside under this key.
 func (l *termLedger) ParkedEntry(key alert.ID) (pipeline.ParkedEntry, bool) {
@@ -144,9 +125,10 @@ func (l *termLedger) Unpark(ctx context.Context, delivered []alert.Version) erro
 	return err
 }
 
-// IsRaised reports whether the alarm or stored flag of this kind is raised and not yet cleared.
-func (l *termLedger) IsRaised(kind string) bool {
-	return l.state.IsRaised(l.pipeline, kind)
+// Alarm returns the recorded state of the alarm of this kind.
+func (l *termLedger) Alarm(kind string) (raised, unconfirmed bool) {
+	p, _ := l.state.Pipeline(l.pipeline)
+	return slices.Contains(p.Raised, kind), slices.Contains(p.Unconfirmed, kind)
 }
 
 // Commit stores the pipeline's progress, in as many commands as it needs. The cursor is in the last
@@ -154,16 +136,22 @@ func (l *termLedger) IsRaised(kind string) bool {
 // ahead of them.
 func (l *termLedger) Commit(ctx context.Context, c pipeline.Commit) error {
 	op := state.Commit{
-		Pipeline: l.pipeline,
-		Start:    c.FirstReadDone,
-		Cursor:   c.Cursor,
-		Floor:    c.Floor,
-		Forget:   c.ForgetBefore,
-		Sent:     c.Sent,
-		Handled:  c.Handled,
-		Raised:   c.Raised,
-		Cleared:  c.Cleared,
-		Rewinds:  l.rewinds,
+		Pipeline:      l.pipeline,
+		Start:         c.FirstReadDone,
+		Cursor:        c.Cursor,
+		Floor:         c.Floor,
+		EvaluatedUpTo: c.EvaluatedUpTo,
+		SetBack:       c.SetBackTo,
+		Forget:        c.ForgetBefore,
+		Sent:          c.Sent,
+		Handled:       c.Handled,
+		Overwrites:    c.Overwrites,
+		Baselines:     c.Baselines,
+		Raised:        c.Raised,
+		Cleared:       c.Cleared,
+		Unconfirmed:   c.Unconfirmed,
+		Flags:         c.Flags,
+		Rewinds:       l.rewinds,
 	}
 	for _, p := range c.Parked {
 		packed, err := state.Deflate(p.Payload)
@@ -204,11 +192,11 @@ func (l *termLedger) Commit(ctx context.Context, c pipeline.Commit) error {
 // lists a newly opened alert only as posted without confirmation. The Filter still applies to such
 // an unconfirmed alert, and could exclude its updates. So this method marks each one as open and due
 // to be sent again, which is also what the operator intends.
-func (l *termLedger) commitOpenedAlerts(ctx context.Context, sent []alert.Version) error {
-	var marks []alert.Version
-	for _, v := range sent {
-		if entry, _ := l.Sent(v.ID); entry.IsAttempt() && v.State != alert.StateClosed {
-			marks = append(marks, v.AsResend())
+func (l *termLedger) commitOpenedAlerts(ctx context.Context, sent []ledger.Last) error {
+	var marks []ledger.Last
+	for _, last := range sent {
+		if l.Entry(last.ID).Last.Delivery == ledger.Attempted && !last.IsClosed() {
+			marks = append(marks, last.InDoubt(last.Version))
 		}
 	}
 	if len(marks) == 0 {
@@ -264,5 +252,5 @@ func (s sendRequests) Cancel(ctx context.Context, ids []alert.ID) error {
 // that st holds for the named pipeline.
 func NewForecast(st *state.State, name string, cfg pipeline.Config, filter decide.Filter, mutes *mute.Set) *pipeline.Forecast {
 	progress := &termLedger{state: st, pipeline: name}
-	return pipeline.NewForecast(cfg, filter, progress.Position(), progress.Sent, asPollerMutes(mutes))
+	return pipeline.NewForecast(cfg, filter, progress.Position(), progress.Entry, asPollerMutes(mutes))
 }

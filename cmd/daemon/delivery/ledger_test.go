@@ -6,8 +6,10 @@ import (
 	"testing"
 
 	"scomconnector/cluster"
+	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/pipeline"
 )
 
@@ -20,12 +22,12 @@ func testLedger(t *testing.T) *termLedger {
 func TestTheLedgerRemembersWhatWasHandledAndCountsWhatWasSent(t *testing.T) {
 	l := testLedger(t)
 	sent, parked := alert.Version{ID: alert.ID{1}, LastModified: 1000}, alert.Version{ID: alert.ID{2}, LastModified: 2000}
-	c := pipeline.Commit{Sent: []alert.Version{sent}, Handled: []alert.Version{parked}, Parked: []pipeline.ParkedEntry{{Key: parked.ID, Version: parked}}}
+	c := pipeline.Commit{Sent: clustertest.Sent(sent), Handled: clustertest.Sent(parked), Parked: []pipeline.ParkedEntry{{Key: parked.ID, Version: parked}}}
 	if err := l.Commit(t.Context(), c); err != nil {
 		t.Fatal(err)
 	}
 	for _, v := range []alert.Version{sent, parked} {
-		if got, ok := l.Sent(v.ID); !ok || got != v {
+		if got := l.Entry(v.ID).Last; !got.Is(v) {
 			t.Errorf("remembered %v, want %v", got, v)
 		}
 	}
@@ -53,17 +55,17 @@ func TestTheLedgerNamesAParkedEntryThatIsTooLarge(t *testing.T) {
 func TestARewindDuringARequestLeavesItsAlertOpen(t *testing.T) {
 	l := testLedger(t)
 	v := alert.Version{ID: alert.ID{1}, LastModified: 9000}
-	if err := l.Commit(t.Context(), pipeline.Commit{FirstReadDone: true, Cursor: 5000, Handled: []alert.Version{v.AsAttempt()}}); err != nil {
+	if err := l.Commit(t.Context(), pipeline.Commit{FirstReadDone: true, Cursor: 5000, Handled: []ledger.Last{{Version: v, Delivery: ledger.Attempted}}}); err != nil {
 		t.Fatal(err)
 	}
 	if err := l.propose(t.Context(), state.Rewind{Pipeline: l.pipeline, To: 1000}); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Commit(t.Context(), pipeline.Commit{Cursor: 9000, Sent: []alert.Version{v}}); !errors.Is(err, pipeline.ErrRewound) {
+	if err := l.Commit(t.Context(), pipeline.Commit{Cursor: 9000, Sent: clustertest.Sent(v)}); !errors.Is(err, pipeline.ErrRewound) {
 		t.Fatalf("the commit after the rewind: got %v, want %v", err, pipeline.ErrRewound)
 	}
-	if got, _ := l.Sent(v.ID); got != v.AsResend() {
-		t.Errorf("remembered %v, want %v", got, v.AsResend())
+	if got := l.Entry(v.ID).Last; got != (ledger.Last{Version: v, Delivery: ledger.Resend}) {
+		t.Errorf("remembered %+v, want a resend of %v", got, v)
 	}
 	if got := l.Position().Cursor; got != 1000 {
 		t.Errorf("the cursor is at %v, want where the rewind put it", got)

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"scomconnector/poller/alert"
 	"scomconnector/poller/ledger"
 )
 
@@ -35,11 +34,7 @@ func (s *supervisor) resendAfterMove(ctx context.Context, w *worker) error {
 		}
 		s.ChangeLog.Info("the new address or key is sent the open alerts", "pipeline", w.name, "alerts", count)
 	}
-	return s.setFlags(ctx, s.term.Propose, w.name, func(f *ledger.Flags) {
-		f.Receivers = []string{present}
-		isMarked := func(v alert.Version) bool { return v.State == alert.StateResend }
-		f.Moved = f.Moved && slices.ContainsFunc(newLedger(s.term, s.state, w.name).Open(), isMarked)
-	})
+	return s.setFlags(ctx, s.term.Propose, w.name, func(f *ledger.Flags) { f.Receivers = []string{present} })
 }
 
 // receiverAtNodeStart returns the receiver that a pipeline had when this node started, or "". It

@@ -27,7 +27,7 @@ func TestOpenAlertsAreSentAgainOnlyIfTheyWentToAnotherReceiver(t *testing.T) {
 	newToken := func(s *site) { s.edit(`"Name": "hook"`, `"Name": "hook", "Headers": {"X-Key": "plain:key"}`) }
 	merge := func(s *site) {
 		time.AfterFunc(time.Minute, func() {
-			s.cluster.must(s.t, state.Commit{Pipeline: pipeline, Raised: []string{"flag:receiver-01234567"}})
+			s.cluster.must(s.t, state.Commit{Pipeline: pipeline, Flags: &ledger.FlagEdit{To: ledger.Flags{Receivers: []string{"01234567"}}}})
 		})
 	}
 	for name, c := range map[string]struct {

@@ -56,14 +56,15 @@ func (s *supervisor) initWriteback(w *worker) {
 // one, with another resolution state.
 func (r *Runner) isOutdated(v alert.Version) bool {
 	return slices.ContainsFunc(r.state.Pipelines(), func(p state.PipelineInfo) bool {
-		sent, _ := r.state.Sent(p.Name, v.ID)
+		sent := r.state.Entry(p.Name, v.ID).Last
 		// For an open alert, ignore an entry that only records an attempt to send it. Its date may
 		// be too late after SCOM's clock was set back, and nothing corrects that date while the
 		// destination's Filter excludes the alert.
-		if sent.IsAttempt() && v.State < alert.StateResolved {
+		if !sent.IsConfirmed() && v.State < alert.StateResolved {
 			return false
 		}
-		return p.RemovedAt.IsZero() && sent.Modified() > v.LastModified && sent.State != v.State
+		mayHaveOtherState := sent.State != v.State || sent.NeedsResend() && !sent.IsClosed()
+		return p.RemovedAt.IsZero() && sent.LastModified > v.LastModified && mayHaveOtherState
 	})
 }
 

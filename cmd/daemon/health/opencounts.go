@@ -8,8 +8,6 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller/alert"
-	"scomconnector/poller/decide"
 )
 
 // cacheTimePerEntry is how long a count is cached for each delivered alert that was scanned. That
@@ -45,10 +43,7 @@ func (c *openCounts) fill(pipelines []v1.Pipeline, st *state.State, cfg *setting
 		}
 		count := c.last[name]
 		if now := time.Now(); !now.Before(count.expires) {
-			lifeCycle := d.LifeCycle()
-			count.alerts = st.CountDelivered(name, func(v alert.Version) bool {
-				return lifeCycle.IsOpen(decide.Known{Last: v, HasLast: true})
-			})
+			count.alerts = st.CountOpen(name, d.LifeCycle().IsOpen)
 			count.expires = now.Add(time.Duration(pipelines[i].Remembered) * cacheTimePerEntry)
 		}
 		next[name] = count

@@ -42,7 +42,7 @@ func (in verdictInput) storedOutages() (out []finding) {
 	main, _ := splitByStream(in.expectedPipelines())
 	for _, p := range main {
 		info, _ := in.View.State.Pipeline(p.Name)
-		p.Faults = ledger.DecodeFlags(info.Raised).Faults.Inherit(time.Now())
+		p.Faults = info.Flags.Faults.Inherit(time.Now())
 		out = append(out, outageFindings(p)...)
 	}
 	return out

@@ -17,11 +17,11 @@ import (
 // A node without pipelines shows the stored outage, whether it has just become the leader or awaits the new leader's report.
 func TestAStoredOutageIsShownUntilAPipelineOrTheLeaderReports(t *testing.T) {
 	began := time.Now().Add(-time.Hour).Truncate(time.Second)
-	flags, _ := ledger.EditFlags(nil, func(f *ledger.Flags) {
+	flags := ledger.Flags{}.Edit(func(f *ledger.Flags) {
 		f.Faults.Poll = ledger.Fault{Since: began, Lasted: time.Minute, Cause: alert.CauseLogonRejected}
 	})
 	in := leaderOf(t, "lam")
-	in.View.State = stateOf(t, state.Commit{Pipeline: "alerts/d0", Raised: flags})
+	in.View.State = stateOf(t, state.Commit{Pipeline: "alerts/d0", Flags: flags})
 	if got := in.deliveryFindings(); len(got) != 0 {
 		t.Errorf("with a pipeline that has read SCOM: got %+v", got)
 	}

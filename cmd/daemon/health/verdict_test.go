@@ -207,8 +207,8 @@ func TestASlowMachineIsOnlyAWarning(t *testing.T) {
 
 func TestMissingDataOutranksTheAlertsThatItHasSkipped(t *testing.T) {
 	pipe := pipeline.Status{Name: "alerts/default", LastSent: time.Now()}
-	flags := []string{"flag:restored", "flag:skipped-3"}
-	view := cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t, state.Commit{Pipeline: pipe.Name, Raised: flags})}
+	flags := &ledger.FlagEdit{To: ledger.Flags{Restored: true, Skipped: 3}}
+	view := cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t, state.Commit{Pipeline: pipe.Name, Flags: flags})}
 	for want, lostAt := range map[alert.Cause]time.Time{alert.CauseSkippedAfterLoss: {}, alert.CauseDataMissing: time.Now()} {
 		m := New(time.Now())
 		m.verdict(&v1.Status{Node: "a", Store: v1.Store{FreeBytes: -1}},

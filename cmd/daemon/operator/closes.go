@@ -133,16 +133,14 @@ func sortedFields(m map[string]string) []state.Field {
 // everSent reports whether any pipeline still remembers that it has sent the alert.
 func (c Closes) everSent(id alert.ID) bool {
 	return slices.ContainsFunc(c.State.Pipelines(), func(p state.PipelineInfo) bool {
-		_, known := c.State.Sent(p.Name, id)
-		return known
+		return c.State.Entry(p.Name, id).Last.Exists()
 	})
 }
 
 // IsOpen reports whether an active pipeline has sent the alert, and not its close.
 func (c Closes) IsOpen(id alert.ID) bool {
 	return slices.ContainsFunc(c.State.Pipelines(), func(p state.PipelineInfo) bool {
-		sent, known := c.State.Sent(p.Name, id)
-		return known && sent.State != alert.StateClosed && p.RemovedAt.IsZero()
+		return c.State.Entry(p.Name, id).Last.MayBeOpen() && p.RemovedAt.IsZero()
 	})
 }
 

@@ -6,7 +6,6 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/rpc"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller/decide"
 )
 
 const (
@@ -58,12 +57,6 @@ func (c Cluster) serveNotes(_ context.Context, req settingsRequest) ([]string, e
 }
 
 // countOpenAt counts the alerts that were delivered to the destination, and have not ended there.
-func (c Cluster) countOpenAt(d settings.Destination) (n int) {
-	lifeCycle := d.LifeCycle()
-	for _, v := range c.State.OpenAlerts(d.Pipeline()) {
-		if lifeCycle.IsOpen(decide.Known{Last: v, HasLast: true}) {
-			n++
-		}
-	}
-	return n
+func (c Cluster) countOpenAt(d settings.Destination) int {
+	return c.State.CountOpen(d.Pipeline(), d.LifeCycle().IsOpen)
 }

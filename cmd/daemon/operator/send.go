@@ -90,9 +90,9 @@ func (a *Actions) sendOutcome(
 	var sent, closed, waiting bool
 	var entry state.Parked
 	awaitBriefly(ctx, func() bool {
-		v, known := a.State.Sent(pipeline, id)
-		sent = known && !v.IsAttempt()
-		closed = dest.LifeCycle().IsEndState(v.State)
+		last := a.State.Entry(pipeline, id).Last
+		sent = last.IsConfirmed()
+		closed = dest.LifeCycle().IsEndState(last.State)
 		waiting = a.State.HasSendRequest(pipeline, id) // rolling back a rename restores the request
 		entry = a.newestParked(pipeline, id)
 		return waiting || sent || !entry.At.IsZero()

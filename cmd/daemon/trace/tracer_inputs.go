@@ -11,7 +11,6 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
-	"scomconnector/poller/ledger"
 	"scomconnector/poller/pipeline"
 )
 
@@ -24,13 +23,13 @@ func (t *Tracer) traceInputs(ctx context.Context) explain.Inputs {
 	mutes := &muteResolver{list: t.mutes.List(), history: history}
 
 	inputs := explain.Inputs{
-		ManagementGroup:  t.state.ManagementGroup(),
-		DownServers:      status.NextTries,
-		DeliveredVersion: t.state.Sent,
-		Leaderless:       status.Leader == "",
-		IsPair:           len(status.Members) == 2,
-		ParkedKey:        func(pipeline string, id alert.ID) (string, bool) { return parkedKey(t.state, pipeline, id) },
-		Lookup:           func(id alert.ID) explain.LookupResult { return t.lookup(ctx, lookupRequest{Key: id.String()}) },
+		ManagementGroup: t.state.ManagementGroup(),
+		DownServers:     status.NextTries,
+		Entry:           t.state.Entry,
+		Leaderless:      status.Leader == "",
+		IsPair:          len(status.Members) == 2,
+		ParkedKey:       func(pipeline string, id alert.ID) (string, bool) { return parkedKey(t.state, pipeline, id) },
+		Lookup:          func(id alert.ID) explain.LookupResult { return t.lookup(ctx, lookupRequest{Key: id.String()}) },
 		LookupWithRule: func(id alert.ID) explain.LookupResult {
 			return t.lookup(ctx, lookupRequest{Key: id.String(), WithRule: true})
 		},
@@ -52,7 +51,7 @@ func (t *Tracer) traceInputs(ctx context.Context) explain.Inputs {
 	for _, d := range cfg.Pipelines() {
 		name := d.Pipeline()
 		position, _ := t.state.Pipeline(name)
-		vanished := ledger.DecodeFlags(position.Raised).Vanished
+		vanished := position.Flags.Vanished
 		policy := reminderPolicy(cfg, d)
 		inputs.Destinations = append(inputs.Destinations, explain.Destination{
 			Pipeline:          name,

@@ -10,6 +10,7 @@ import (
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/ledger"
 	"scomconnector/publisher/normalise"
 )
 
@@ -118,7 +119,7 @@ func (s *alertTrace) hasUnreadChange() bool {
 	if s.dest.removed || modified <= s.dest.Cursor || modified < s.dest.Floor {
 		return false
 	}
-	if v, ok := s.DeliveredVersion(s.dest.Pipeline, s.id); ok && v == s.latest {
+	if s.Entry(s.dest.Pipeline, s.id).Last.Is(s.latest) {
 		return false
 	}
 	if s.lastDecision != nil {
@@ -161,7 +162,7 @@ func (s *alertTrace) explainNoEntry(line *v1.TracedAlert) {
 	line.Why = "The record has no entry for it at this destination."
 
 	key, parked := s.ParkedKey(s.dest.Pipeline, s.id)
-	version, handled := s.DeliveredVersion(s.dest.Pipeline, s.id)
+	version := s.Entry(s.dest.Pipeline, s.id).Last
 	modified := s.latest.LastModified
 	predatesFloor := modified != 0 && modified < s.dest.Floor
 	isSkippable := !s.dest.SendsSkipped || s.latest.State == alert.StateClosed
@@ -170,10 +171,10 @@ func (s *alertTrace) explainNoEntry(line *v1.TracedAlert) {
 		line.Fate = v1.TracedParked
 		line.Word = "Parked"
 		line.Do = "look for " + code(key) + " in `scomconnector parked list`"
-	case handled && version.IsAttempt():
-		line.Why += " The cluster state shows that its change of " + s.formatTime(version.Modified()) +
+	case version.Delivery == ledger.Attempted:
+		line.Why += " The cluster state shows that its change of " + s.formatTime(version.LastModified) +
 			" was about to be sent, but not the result."
-	case handled && version.LastModified != 0:
+	case version.LastModified != 0:
 		line.Why += " The cluster state shows its change of " + s.formatTime(version.LastModified) +
 			" as handled: delivered, parked or skipped."
 	case predatesFloor && isSkippable:

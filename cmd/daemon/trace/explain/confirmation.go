@@ -138,7 +138,7 @@ func (s *alertTrace) unconfirmedReason(began, oldest alert.Millis) string {
 
 	// from becomes the earliest time at which a delivery could have happened.
 	from := began.Add(-s.SCOMAhead)
-	if v, _ := s.DeliveredVersion(s.dest.Pipeline, s.id); len(s.entries) == 0 && v.LastModified > 0 &&
+	if v := s.Entry(s.dest.Pipeline, s.id).Last; len(s.entries) == 0 && v.IsConfirmed() &&
 		v.LastModified >= oldest {
 		from = 0 // an entry is missing, regardless of the times
 	}
@@ -235,7 +235,7 @@ func (s *alertTrace) excludedFromTheStart() bool {
 	// An Acknowledged alert was New before, and may have paged then.
 	acknowledged := s.lastDecision != nil && s.lastDecision.Outcome == alert.OutcomeAcknowledged
 	unchanged := s.latest.State != alert.StateClosed && !acknowledged && newest < max(s.dest.AddedAt, s.dest.Floor)
-	_, handled := s.DeliveredVersion(s.dest.Pipeline, s.id)
+	handled := s.Entry(s.dest.Pipeline, s.id).Last.Exists()
 	return s.excluded && s.stream == streamAlerts && unchanged && !handled && !s.Leaderless && !s.existedEarlier()
 }
 
@@ -244,7 +244,7 @@ func (s *alertTrace) excludedFromTheStart() bool {
 // nothing about the other destinations either.
 func (s *alertTrace) endedUnrecorded() bool {
 	return slices.ContainsFunc(s.allEntries, func(e record.Entry) bool {
-		_, handled := s.DeliveredVersion(e.Pipeline, s.id)
+		handled := s.Entry(e.Pipeline, s.id).Last.Exists()
 		return e.IsReceipt() && e.Version == s.latest && !handled
 	})
 }

@@ -9,6 +9,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 func TestASkippedAlertThatHasEndedInAGapMayHaveBeenSent(t *testing.T) {
@@ -19,8 +20,8 @@ func TestASkippedAlertThatHasEndedInAGapMayHaveBeenSent(t *testing.T) {
 	for stillOpen, want := range map[bool]string{true: v1.DeliveryNone, false: v1.DeliveryUnconfirmed} {
 		k := oneLAM()
 		k.Destinations, k.Gaps = append(k.Destinations, Destination{Pipeline: "alerts/pager", AddedAt: sent.At, Floor: sent.At}), []Gap{{Node: "a", Until: now}}
-		k.DeliveredVersion = func(pipeline string, _ alert.ID) (alert.Version, bool) {
-			return sent.Version, stillOpen && pipeline == sent.Pipeline
+		k.Entry = func(pipeline string, _ alert.ID) ledger.Entry {
+			return sentIf(sent.Version, stillOpen && pipeline == sent.Pipeline)
 		}
 		k.Lookup = func(alert.ID) LookupResult { return LookupResult{Responded: true, Found: true, Version: sent.Version} }
 		lines := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, r).Alerts
@@ -35,7 +36,7 @@ func TestADeliveryThatOnlyTheClusterStateHasIsUnconfirmed(t *testing.T) {
 	now := time.Now()
 	k, v := oneLAM(), receipt(now).Version
 	k.Gaps = []Gap{{Node: "a", Until: now.Add(-time.Minute)}}
-	k.DeliveredVersion = func(string, alert.ID) (alert.Version, bool) { return v, true }
+	k.Entry = func(string, alert.ID) ledger.Entry { return sentIf(v, true) }
 	k.Lookup = func(alert.ID) LookupResult {
 		return LookupResult{Responded: true, Found: true, Version: v, Facts: receipt(now).Facts}
 	}
@@ -85,8 +86,8 @@ func TestANodeThatIsCutOffMayHaveSentAnOlderAlert(t *testing.T) {
 	k := oneLAM()
 	k.Destinations = append(k.Destinations, Destination{Pipeline: "alerts/pager", AddedAt: alert.MillisOf(now), Floor: alert.MillisOf(now)})
 	k.Gaps, k.IsPair = []Gap{{Node: "b"}}, true
-	k.DeliveredVersion = func(pipeline string, _ alert.ID) (alert.Version, bool) {
-		return sent.Version, pipeline == sent.Pipeline
+	k.Entry = func(pipeline string, _ alert.ID) ledger.Entry {
+		return sentIf(sent.Version, pipeline == sent.Pipeline)
 	}
 	lines := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, recordOf(t, sent)).Alerts
 	if a := lines[slices.IndexFunc(lines, func(a v1.TracedAlert) bool { return a.Pipeline == "alerts/pager" })]; a.Delivery != v1.DeliveryUnconfirmed {

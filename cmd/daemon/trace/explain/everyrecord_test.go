@@ -8,6 +8,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // Whatever a record has, there is an answer: a witness asks for it, and a panic would end the node that gives it.
@@ -55,7 +56,7 @@ func TestEveryRecordHasAnAnswer(t *testing.T) {
 		}
 		k := oneLAM()
 		k.ParkedKey = func(string, alert.ID) (string, bool) { return "key", rnd.IntN(2) == 0 }
-		k.DeliveredVersion = func(string, alert.ID) (alert.Version, bool) { return alert.Version{}, rnd.IntN(2) == 0 }
+		k.Entry = func(string, alert.ID) ledger.Entry { return sentIf(alert.Version{}, rnd.IntN(2) == 0) }
 		k.Destinations = append(k.Destinations, Destination{Pipeline: "alerts/hook", Cursor: some(), IsPager: rnd.IntN(2) == 0})[:rnd.IntN(3)]
 		k.Waiting = []QueuedChange{{Pipeline: pick("alerts/hook", "odd"), Version: entry(alert.ID{1}).Version}}
 		if got := Explain(q, k, func(record.Query) record.SearchResult { return f }); got.Summary == "" {

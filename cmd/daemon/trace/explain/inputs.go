@@ -9,6 +9,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // Inputs is the state of the cluster that an explanation needs in addition to the record.
@@ -26,10 +27,10 @@ type Inputs struct {
 
 	// ParkedKey returns the key of an alert's parked entry.
 	ParkedKey func(pipeline string, id alert.ID) (key string, ok bool)
-	// DeliveredVersion returns the version of an alert that the cluster state lists as handled by a
-	// pipeline. That version may have been delivered, parked, withheld, or only attempted.
-	DeliveredVersion func(pipeline string, id alert.ID) (alert.Version, bool)
-	// Leaderless means that this node has no leader, so DeliveredVersion may be out of date.
+	// Entry returns the alert's entry in the cluster state. Its version may have been delivered,
+	// parked, withheld, or only attempted.
+	Entry func(pipeline string, id alert.ID) ledger.Entry
+	// Leaderless means that this node has no leader, so Entry may be out of date.
 	Leaderless bool
 	IsPair     bool // the cluster has two members; without etcd, both can then lead at once
 	// DownServers are the servers that are failing now.

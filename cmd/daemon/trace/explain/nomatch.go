@@ -110,8 +110,7 @@ func (t *tracer) suggestWiderSearch(search SearchFunc) string {
 func (t *tracer) traceFromSCOM(id alert.ID, noMatch *v1.TracedAlert) []v1.TracedAlert {
 	lookup := t.lookupOnce(id)
 	handled := slices.ContainsFunc(t.destinationsOf(streamAlerts), func(d Destination) bool {
-		_, ok := t.DeliveredVersion(d.Pipeline, id)
-		return ok
+		return t.Entry(d.Pipeline, id).Last.Exists()
 	})
 
 	noMatch.Answer = "No entry with this ID was found."

@@ -12,6 +12,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // recorded answers a question from a record of these entries.
@@ -46,12 +47,12 @@ func answerFor(t *testing.T, k Inputs, asked v1.TraceQuery, r *record.Record) v1
 // oneLAM is a site whose cluster remembers nothing, and whose record has no gap.
 func oneLAM() Inputs {
 	return Inputs{
-		Destinations:     []Destination{{Pipeline: "alerts/default", IsLAM: true}},
-		ParkedKey:        func(string, alert.ID) (string, bool) { return "", false },
-		DeliveredVersion: func(string, alert.ID) (alert.Version, bool) { return alert.Version{}, false },
-		Lookup:           func(alert.ID) LookupResult { return LookupResult{} },
-		LookupWithRule:   func(alert.ID) LookupResult { return LookupResult{} },
-		MuteOf:           func(*record.Entry) (v1.Mute, bool) { return v1.Mute{}, false },
+		Destinations:   []Destination{{Pipeline: "alerts/default", IsLAM: true}},
+		ParkedKey:      func(string, alert.ID) (string, bool) { return "", false },
+		Entry:          func(string, alert.ID) ledger.Entry { return sentIf(alert.Version{}, false) },
+		Lookup:         func(alert.ID) LookupResult { return LookupResult{} },
+		LookupWithRule: func(alert.ID) LookupResult { return LookupResult{} },
+		MuteOf:         func(*record.Entry) (v1.Mute, bool) { return v1.Mute{}, false },
 	}
 }
 
@@ -232,7 +233,7 @@ func TestAGapCastsDoubtOnlyWhereTheAlertMayHaveBeenSent(t *testing.T) {
 		"restored from a backup":        {func(k *Inputs) { k.Destinations[0].Restored = true }, v1.DeliveryUnconfirmed},
 		"recorded before it was added":  {func(k *Inputs) { k.Destinations[0].AddedAt = alert.MillisOf(now) }, v1.DeliveryUnconfirmed},
 		"in the cluster state": {func(k *Inputs) {
-			k.DeliveredVersion = func(string, alert.ID) (alert.Version, bool) { return held.Version, true }
+			k.Entry = func(string, alert.ID) ledger.Entry { return sentIf(held.Version, true) }
 		}, v1.DeliveryUnconfirmed},
 	} {
 		k := oneLAM()
@@ -306,4 +307,12 @@ func TestATitleFromAChatFindsItsAlert(t *testing.T) {
 			t.Errorf("%q: got %q", text, got.Summary)
 		}
 	}
+}
+
+// sentIf returns the entry of an alert whose version v was sent, or no entry.
+func sentIf(v alert.Version, sent bool) (e ledger.Entry) {
+	if sent {
+		e.Last = ledger.Last{Version: v, Delivery: ledger.Sent}
+	}
+	return e
 }

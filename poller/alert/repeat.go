@@ -1,0 +1,16 @@
+package alert
+
+// Repeat says which repeats of a sent alert have been dealt with. SCOM counts a repeat each time an
+// alert's rule fails again. Only destinations with reminders keep a Repeat.
+type Repeat struct {
+	At    Millis // when the rule last repeated; zero if it never has
+	Count uint32
+	// IsCounted is false if Count and At are unknown, because the alert is a monitor's, or was sent
+	// without reminders.
+	IsCounted bool
+	// Unreported is set if a mute has withheld a repeat, and no event has reported the fault since.
+	// The next repeat is then sent even if no pause precedes it.
+	Unreported bool
+	// Postponed is set if a reminder waits for the end of a mute.
+	Postponed bool
+}

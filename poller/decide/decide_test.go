@@ -1,0 +1,289 @@
+package decide
+
+import (
+	"testing"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
+)
+
+var (
+	inMute          = Known{Muted: true}
+	inOneTimeMute   = Known{Muted: true, DroppedByOperator: true}
+	grantedInMute   = Known{Muted: true, ReminderGranted: true}
+	withGrant       = Known{ReminderGranted: true}
+	firstRepeat     = storyRow{minute: 10, repeats: 1, want: isReminder}
+	postponedRepeat = storyRow{minute: 10, repeats: 1, known: inMute, want: isPostponed}
+
+	isPostponed = Decision{
+		Action: RecordOnly, Outcome: alert.OutcomeUnchanged, RepeatCause: alert.RepeatPostponed, WaitsForMute: true,
+	}
+	stillWaits = Decision{Action: Duplicate, WaitsForMute: true}
+	isOverdue  = Decision{Action: Duplicate, Reminder: RemindWhenQuotaAllows}
+)
+
+func TestAMutePostponesOrDropsAReminder(t *testing.T) { muteStories.check(t) }
+
+var muteStories = stories{
+	"a repeat is sent once when the mute ends": {rows: []storyRow{
+		postponedRepeat,
+		{minute: 10, repeats: 1, known: inMute, want: stillWaits},
+		{minute: 10, repeats: 1, want: isReminder},
+		{minute: 10, repeats: 1, want: isDuplicate},
+		{minute: 11, repeats: 2, want: unsentRepeat(alert.RepeatWithinInterval)},
+	}},
+	"edits do not lose it": {rows: []storyRow{
+		postponedRepeat,
+		{minute: 11, repeats: 1, known: inMute, want: isPostponed},
+		{minute: 12, repeats: 1, want: isReminder},
+	}},
+	"a change of the state does not lose it": {rows: []storyRow{
+		postponedRepeat,
+		{minute: 11, repeats: 1, state: 10, known: inMute, want: Decision{Action: Send, WaitsForMute: true}},
+		{minute: 11, repeats: 1, state: 10, want: isReminder},
+	}},
+	"a later mute that drops repeats does not lose it": {rows: []storyRow{
+		postponedRepeat,
+		{minute: 11, repeats: 2, known: inOneTimeMute, want: isPostponed},
+		{minute: 12, repeats: 3, known: Known{DroppedByOperator: true}, want: isReminder},
+	}},
+	"an acknowledgement covers it": {rows: []storyRow{
+		postponedRepeat,
+		{minute: 11, repeats: 1, state: alert.StateAcknowledged, known: inMute, want: isSent},
+		{minute: 11, repeats: 1, state: alert.StateAcknowledged, want: isDuplicate},
+		{minute: 12, repeats: 2, state: alert.StateAcknowledged, want: unsentRepeat(alert.RepeatTooSoon)},
+	}},
+	"a close ends it": {rows: []storyRow{
+		postponedRepeat,
+		{minute: 11, repeats: 1, state: alert.StateClosed, known: inMute, want: isSent},
+		{minute: 11, repeats: 1, state: alert.StateClosed, want: isDuplicate},
+	}},
+	"maintenance mode at the end of the mute leaves only the next repeat": {rows: []storyRow{
+		postponedRepeat,
+		{minute: 10, repeats: 1, maintenance: true, want: isDuplicate},
+		{minute: 10, repeats: 1, want: isDuplicate},
+		{minute: 11, repeats: 2, want: isReminder},
+	}},
+	"a repeat that is not due is not postponed": {rows: []storyRow{
+		firstRepeat,
+		{minute: 11, repeats: 2, known: inMute, want: unsentRepeat(alert.RepeatWithinInterval)},
+		{minute: 11, repeats: 2, want: isDuplicate},
+	}},
+	"after a dropped repeat the next one needs no pause": {rows: []storyRow{
+		{minute: 10, repeats: 1, known: inOneTimeMute, want: unsentRepeat(alert.RepeatDroppedByOperator)},
+		{minute: 10, repeats: 1, known: Known{DroppedByOperator: true}, want: isDuplicate},
+		{minute: 11, repeats: 1, want: isEdit},
+		{minute: 12, repeats: 2, want: isReminder},
+	}},
+	"a repeat is dropped even if it is first read after the mute": {rows: []storyRow{
+		{minute: 10, repeats: 1, known: Known{DroppedByMute: true}, want: unsentRepeat(alert.RepeatDroppedForPager)},
+		{minute: 10, repeats: 1, want: isDuplicate},
+		{minute: 11, repeats: 2, want: isReminder},
+	}},
+	"a monitor's reminder is overdue until it is granted": {monitor: true, rows: []storyRow{
+		{known: grantedInMute, want: stillWaits},
+		{known: inMute, want: stillWaits},
+		{want: isOverdue},
+		{want: isOverdue},
+		{known: withGrant, want: isReminder},
+		{want: isDuplicate},
+	}},
+	"a monitor's reminder that is not due is not postponed": {monitor: true, rows: []storyRow{
+		{known: inMute, want: isDuplicate},
+		{want: isDuplicate},
+	}},
+	"a monitor's alert need not qualify until the mute ends": {monitor: true, rows: []storyRow{
+		{maintenance: true, known: grantedInMute, want: isDuplicate},
+		{want: isOverdue},
+		{maintenance: true, known: withGrant, want: isDuplicate},
+		{want: isDuplicate},
+	}},
+	"an acknowledgement covers a monitor's reminder": {monitor: true, rows: []storyRow{
+		{known: grantedInMute, want: stillWaits},
+		{minute: 1, state: alert.StateAcknowledged, known: inMute, want: isSent},
+		{minute: 1, state: alert.StateAcknowledged, want: isDuplicate},
+	}},
+}
+
+func TestOnlyARuleThatKeepsFailingNeedsQuota(t *testing.T) { quotaStories.check(t) }
+
+var (
+	withoutQuota = Known{IntervalEnded: true, QuotaUsed: true}
+	usesQuota    = Decision{Action: Send, Reminder: RemindOnQuota}
+)
+
+var quotaStories = stories{
+	"it waits for its interval and for quota": {rows: []storyRow{
+		firstRepeat,
+		{minute: 11, repeats: 2, want: unsentRepeat(alert.RepeatWithinInterval)},
+		{minute: 12, repeats: 3, known: withoutQuota, want: unsentRepeat(alert.RepeatOverQuota)},
+		{minute: 12, repeats: 3, known: Known{IntervalEnded: true}, want: isDuplicate},
+		{minute: 13, repeats: 4, known: Known{IntervalEnded: true}, want: usesQuota},
+	}},
+	"a granted reminder has its quota": {rows: []storyRow{
+		firstRepeat,
+		{minute: 11, repeats: 2, known: Known{IntervalEnded: true, QuotaUsed: true, ReminderGranted: true}, want: usesQuota},
+	}},
+	"a repeat after a pause needs none": {rows: []storyRow{
+		firstRepeat,
+		{minute: 15, repeats: 2, known: withoutQuota, want: isReminder},
+	}},
+	"a postponed repeat needs none": {rows: []storyRow{
+		postponedRepeat,
+		{minute: 11, repeats: 2, known: withoutQuota, want: isReminder},
+	}},
+}
+
+func TestARepeatWaitsForSyncBack(t *testing.T) { syncBackStories.check(t) }
+
+var (
+	mayClose       = Known{MayCloseBack: true}
+	awaitsSyncBack = storyRow{minute: 10, repeats: 1, known: mayClose, want: Decision{
+		Action: RecordOnly, Outcome: alert.OutcomeUnchanged, Reminder: RemindAfterSyncBack, RepeatCause: alert.RepeatAwaitsSyncBack,
+	}}
+)
+
+var syncBackStories = stories{
+	"a new failure is sent once it is granted": {rows: []storyRow{
+		awaitsSyncBack,
+		{minute: 10, repeats: 1, want: isDuplicate},
+		{minute: 10, repeats: 1, known: withGrant, want: isReminder},
+	}},
+	"a mute that begins meanwhile postpones it": {rows: []storyRow{
+		awaitsSyncBack,
+		{minute: 10, repeats: 1, known: grantedInMute, want: stillWaits},
+		{minute: 10, repeats: 1, want: isReminder},
+	}},
+	"a postponed repeat begins only one wait": {rows: []storyRow{
+		postponedRepeat,
+		{minute: 10, repeats: 1, known: mayClose, want: Decision{Action: Duplicate, Reminder: RemindAfterSyncBack}},
+		{minute: 10, repeats: 1, known: mayClose, want: isDuplicate},
+		{minute: 10, repeats: 1, known: withGrant, want: isReminder},
+	}},
+	"a rule that keeps failing is left to its next repeat": {rows: []storyRow{
+		firstRepeat,
+		{minute: 11, repeats: 2, known: Known{IntervalEnded: true, MayCloseBack: true}, want: unsentRepeat(alert.RepeatAwaitsSyncBack)},
+	}},
+	"a monitor's reminder does not wait": {monitor: true, rows: []storyRow{
+		{known: Known{ReminderGranted: true, MayCloseBack: true}, want: isReminder},
+	}},
+}
+
+func TestNoReminderJoinsAQueuedOpening(t *testing.T) { queueStories.check(t) }
+
+var queueStories = stories{
+	"a rule's repeat": {rows: []storyRow{
+		{minute: 10, repeats: 1, known: Known{InFlight: true, OpeningWaits: true}, want: Decision{Action: CoveredByInFlight}},
+		{minute: 10, repeats: 1, want: isEdit},
+	}},
+	"a monitor's reminder": {monitor: true, rows: []storyRow{
+		{known: Known{InFlight: true, OpeningWaits: true, ReminderGranted: true}, want: isDuplicate},
+	}},
+	"a queued update does not stop a repeat": {rows: []storyRow{
+		{minute: 10, repeats: 1, known: Known{InFlight: true}, want: isReminder},
+	}},
+}
+
+func TestWithoutACountAnyChangeIsARepeat(t *testing.T) { uncountedStories.check(t) }
+
+func withoutCount(last *ledger.Last) { last.Repeat = alert.Repeat{} }
+
+var uncountedStories = stories{
+	"an unchanged row gives the count": {edit: withoutCount, rows: []storyRow{
+		{repeats: 7, want: isDuplicate},
+		{minute: 10, repeats: 7, want: isEdit},
+		{minute: 11, repeats: 8, want: isReminder},
+	}},
+	"only the first change counts": {edit: withoutCount, rows: []storyRow{
+		{minute: 10, repeats: 7, want: isReminder},
+		{minute: 20, repeats: 7, want: isEdit},
+	}},
+	"the pause counts from the sent version": {edit: withoutCount, rows: []storyRow{
+		{minute: 1, repeats: 7, want: unsentRepeat(alert.RepeatWithinInterval)},
+	}},
+	"the first repeat needs no pause":  {edit: withoutCount, rows: []storyRow{{minute: 1, repeats: 1, want: isReminder}}},
+	"an alert that has never repeated": {edit: withoutCount, rows: []storyRow{{minute: 10, want: isEdit}}},
+}
+
+func moved(last *ledger.Last) { *last = last.With(last.Version, ledger.Moved) }
+
+var isMuted = Decision{Action: Ignore, Outcome: alert.OutcomeMuted, WaitsForMute: true}
+
+func TestAResendAfterAMoveWaitsForMutesAndMaintenance(t *testing.T) {
+	ordered := func(last *ledger.Last) { *last = last.InDoubt(last.Version) }
+	stories{
+		"a mute": {edit: moved, rows: []storyRow{
+			{known: inMute, want: isMuted},
+			{minute: 10, repeats: 1, known: inMute, want: isMuted},
+			{minute: 10, repeats: 1, want: isSent},
+			{minute: 10, repeats: 1, want: isDuplicate},
+		}},
+		"maintenance mode": {edit: moved, filter: "maintenance", rows: []storyRow{
+			{maintenance: true, want: Decision{Action: WatchMaintenance}},
+			{want: isSent},
+		}},
+		"maintenance mode that the Filter allows": {edit: moved, rows: []storyRow{{maintenance: true, want: isSent}}},
+		"the Filter alone":                        {edit: moved, filter: "errors", rows: []storyRow{{want: isSent}}},
+		"a close in a mute":                       {edit: moved, rows: []storyRow{{minute: 1, state: alert.StateClosed, known: inMute, want: isSent}}},
+		"an older row":                            {edit: moved, rows: []storyRow{{minute: -1, known: inMute, want: Decision{Action: VerifyOlder}}}},
+		"an ordered resend":                       {edit: ordered, rows: []storyRow{{known: inMute, want: isSent}}},
+	}.check(t)
+}
+
+func TestACloseInMaintenanceStaysHiddenFromAChat(t *testing.T) { hiddenCloseStories.check(t) }
+
+var isHidden = Decision{Action: Filtered, HidesClose: true}
+
+var hiddenCloseStories = stories{
+	"after the maintenance": {receiver: "chat", filter: "maintenance", unsent: true, rows: []storyRow{
+		{minute: 1, state: alert.StateClosed, maintenance: true, want: isHidden},
+		{minute: 1, state: alert.StateClosed, known: Known{CloseWasFiltered: true}, want: isHidden},
+		{minute: 2, want: isSent},
+	}},
+	"a close outside maintenance": {receiver: "chat", filter: "errors", unsent: true, rows: []storyRow{
+		{minute: 1, state: alert.StateClosed, want: Decision{Action: Filtered}},
+	}},
+	"an alert that the chat has": {receiver: "chat", filter: "maintenance", rows: []storyRow{
+		{minute: 1, state: alert.StateClosed, maintenance: true, want: isSent},
+	}},
+	"a pager": {filter: "maintenance", unsent: true, rows: []storyRow{
+		{minute: 1, state: alert.StateClosed, maintenance: true, want: Decision{Action: Filtered}},
+	}},
+}
+
+// The causes that depend on mutes, quota or SyncBack are in the tables of those tests.
+func TestAnUnsentRepeatHasItsCause(t *testing.T) {
+	repeatWith := func(row storyRow, cause alert.RepeatCause) []storyRow {
+		row.minute = 10
+		row.repeats = 1
+		row.want = unsentRepeat(cause)
+		return []storyRow{row}
+	}
+	scheduled := func(last *ledger.Last) { last.State = alert.StateScheduled }
+	skipped := func(cause alert.RepeatCause) Decision {
+		return Decision{Action: Skipped, Outcome: alert.OutcomeAcknowledged, RepeatCause: cause}
+	}
+	stories{
+		"no reminders":         {noReminders: true, rows: repeatWith(storyRow{}, alert.RepeatNoReminders)},
+		"too soon at a chat":   {receiver: "chat", rows: repeatWith(storyRow{}, alert.RepeatTooSoon)},
+		"Scheduled":            {edit: scheduled, rows: repeatWith(storyRow{state: alert.StateScheduled}, alert.RepeatStoppedByState)},
+		"maintenance mode":     {rows: repeatWith(storyRow{maintenance: true}, alert.RepeatInMaintenance)},
+		"outside the groups":   {rows: repeatWith(storyRow{known: Known{MayBeOutsideGroups: true}}, alert.RepeatOutsideGroups)},
+		"the Filter":           {filter: "errors", rows: repeatWith(storyRow{}, alert.RepeatFiltered)},
+		"the Filter in a mute": {filter: "errors", rows: repeatWith(storyRow{known: inMute}, alert.RepeatFiltered)},
+		"a monitor":            {monitor: true, rows: repeatWith(storyRow{}, alert.NoRepeatCause)},
+		"nobody is notified":   {receiver: "servicenow", filter: "errors", rows: repeatWith(storyRow{}, alert.NoRepeatCause)},
+		"a new state": {rows: []storyRow{{
+			minute: 70, repeats: 1, state: alert.StateAcknowledged, known: Known{RepeatCountOnly: true},
+			want: Decision{Action: RecordOnly, Outcome: alert.OutcomeRepeat, RepeatCause: alert.RepeatWithNewState},
+		}}},
+		"an unsent alert that is Acknowledged, and then Scheduled": {unsent: true, rows: []storyRow{
+			{minute: 1, state: alert.StateAcknowledged, want: skipped(alert.NoRepeatCause)},
+			{minute: 100, repeats: 1, state: alert.StateScheduled, want: skipped(alert.RepeatStoppedByState)},
+		}},
+		"an unsent alert that a mute drops": {unsent: true, rows: []storyRow{{
+			minute: 10, repeats: 1, known: Known{DroppedByMute: true},
+			want: Decision{Action: Ignore, Outcome: alert.OutcomeAwaitsFailure, RepeatCause: alert.RepeatDroppedForPager},
+		}}},
+	}.check(t)
+}

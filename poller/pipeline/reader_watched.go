@@ -1,0 +1,212 @@
+package pipeline
+
+import (
+	"time"
+	"unique"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
+)
+
+const (
+	// maxOptionalWatches limits the alerts that are watched only to count them, or to recognise their
+	// close. Further alerts are not counted.
+	maxOptionalWatches = 500_000
+	// maxIdentityBytes limits the memory of identities. If an alert's identity does not fit and SCOM
+	// deletes the alert, an operator must close it at the destination.
+	maxIdentityBytes = 32 << 20
+	// sweepInterval is how often the watches of alerts that SCOM no longer returns are dropped.
+	sweepInterval = time.Hour
+)
+
+// watch is all that the reader remembers of one alert beside its ledger.Entry. It is not stored: the
+// next pipeline rebuilds it from its first reconcile, so counts can be missing for about two minutes.
+type watch struct {
+	seenAt alert.Millis // when SCOM last returned the alert, by this node's clock
+	withheld
+	// closedAt is the LastModified of a close that the delivered map does not have. Either that map
+	// is full (see overflow), or closeHidden is set.
+	closedAt alert.Millis
+
+	sent     *sentAlert       // nil unless the destination may have the alert
+	reread   *reread          // nil unless the alert is to be read again by ID
+	lookup   *lookup          // nil unless its rule or monitor is being fetched
+	baseline *ledger.Baseline // nil unless a new baseline is not committed yet
+}
+
+// withheld says why an alert is not sent, for the counts in the status.
+type withheld struct {
+	muteID       unique.Handle[string] // the mute that the alert or its reminder waits for
+	filtered     bool                  // the Filter has excluded it, and has not passed it since
+	older        bool                  // it predates a first start with FirstStart "now"
+	acknowledged bool                  // it was Acknowledged before a pager had it
+	closeHidden  bool                  // see decide.Decision.HidesClose
+}
+
+// sentAlert is the part of a watch that only some settings need, and only until the alert is closed.
+type sentAlert struct {
+	// identity is the data by which the destination identifies the alert, if the Mapping builds its key
+	// from more than the ID. Once SCOM has deleted the alert, its close could not be built otherwise.
+	identity string
+	checksum uint64 // of the last sent row, or zero; see repeatDetector
+	reminder reminder
+}
+
+// isNeeded reports whether the pipeline would decide differently without the watch.
+func (w *watch) isNeeded() bool {
+	return w.sent != nil || w.reread != nil || w.lookup != nil || w.baseline != nil
+}
+
+// isOptional reports whether the watch exists, but counts against maxOptionalWatches.
+func (w *watch) isOptional() bool {
+	hasContent := w.withheld != withheld{} || w.closedAt != 0
+	return hasContent && !w.isNeeded()
+}
+
+// sentOrZero returns a copy of w.sent, for reading.
+func (w *watch) sentOrZero() sentAlert {
+	if w.sent == nil {
+		return sentAlert{}
+	}
+	return *w.sent
+}
+
+// ensureSent returns w.sent, for writing.
+func (w *watch) ensureSent() *sentAlert {
+	if w.sent == nil {
+		w.sent = new(sentAlert)
+	}
+	return w.sent
+}
+
+// watched holds the reader's watches. It is the reader's only map by alert: the lists of rereads,
+// lookups and reminders point into it. A watch is changed only through edit, which keeps the counts.
+type watched struct {
+	pipeline      *Pipeline
+	byAlert       map[alert.ID]*watch
+	spare         *watch // an empty watch; most rows leave it empty, and so allocate nothing
+	optionalCount int
+	identityBytes int
+	sweptAt       time.Time
+}
+
+// get returns a copy of the alert's watch, or the zero value.
+func (ws *watched) get(id alert.ID) watch {
+	if w := ws.byAlert[id]; w != nil {
+		return *w
+	}
+	return watch{}
+}
+
+// edit calls change with the alert's watch, which may be empty, and keeps the watch unless it is
+// empty afterwards.
+func (ws *watched) edit(id alert.ID, change func(*watch)) {
+	w, known := ws.byAlert[id]
+	if !known {
+		w = ws.takeSpare()
+	}
+	before := w.counts()
+	change(w)
+
+	fits := known || !ws.isFull()
+	keeps := w.isNeeded() || fits && w.isOptional()
+	if !keeps {
+		*w = watch{}
+		ws.spare = w
+	}
+	ws.recount(id, before, w.counts())
+	if keeps && !known {
+		ws.byAlert[id] = w
+	} else if known && !keeps {
+		delete(ws.byAlert, id)
+	}
+}
+
+func (ws *watched) takeSpare() *watch {
+	w := ws.spare
+	ws.spare = nil
+	if w == nil {
+		return new(watch)
+	}
+	return w
+}
+
+func (ws *watched) isFull() bool { return ws.optionalCount >= maxOptionalWatches }
+
+// watchCounts is what one watch contributes to the totals.
+type watchCounts struct {
+	withheld
+	optional      bool
+	identityBytes int
+}
+
+func (w *watch) counts() watchCounts {
+	return watchCounts{withheld: w.withheld, optional: w.isOptional(), identityBytes: len(w.sentOrZero().identity)}
+}
+
+// recount updates the totals after the alert's watch has changed.
+func (ws *watched) recount(id alert.ID, before, after watchCounts) {
+	if before == after {
+		return
+	}
+	ws.optionalCount += difference(before.optional, after.optional)
+	ws.identityBytes += after.identityBytes - before.identityBytes
+	live := &ws.pipeline.live
+	live.filtered.Add(int64(difference(before.filtered, after.filtered)))
+	live.skipped.Add(int64(difference(before.older, after.older)))
+	live.acknowledged.Add(int64(difference(before.acknowledged, after.acknowledged)))
+	if before.muteID != after.muteID {
+		ws.pipeline.shared.muted.move(id, before.muteID, after.muteID)
+	}
+}
+
+// difference returns by how much a count changes when a condition changes.
+func difference(before, after bool) int {
+	switch {
+	case before == after:
+		return 0
+	case after:
+		return 1
+	}
+	return -1
+}
+
+// uncountUnseenSince stops counting alerts as skipped or muted if SCOM has not returned them since t.
+func (ws *watched) uncountUnseenSince(t time.Time) {
+	for id, w := range ws.byAlert {
+		if w.seenAt < alert.MillisOf(t) {
+			ws.edit(id, (*watch).uncount)
+		}
+	}
+}
+
+// unmuteAll withdraws this pipeline's alerts from the counts of the mutes, which outlive it.
+func (ws *watched) unmuteAll() {
+	for id := range ws.byAlert {
+		ws.edit(id, func(w *watch) { w.muteID = unique.Handle[string]{} })
+	}
+}
+
+// uncount stops counting the alert as skipped or muted.
+func (w *watch) uncount() {
+	w.withheld = withheld{filtered: w.filtered, closeHidden: w.closeHidden}
+}
+
+// sweep drops the watches of alerts that no query will return again, unless the destination may still
+// have them, or work on them is pending.
+func (ws *watched) sweep() {
+	if time.Since(ws.sweptAt) < sweepInterval {
+		return
+	}
+	ws.sweptAt = time.Now()
+	oldest := alert.MillisOf(ws.sweptAt.Add(-sweepInterval - 3*ws.pipeline.cfg.ReconcileInterval))
+	for id, w := range ws.byAlert {
+		if w.seenAt >= oldest || ws.pipeline.ledger.Entry(id).Last.MayBeOpen() {
+			continue
+		}
+		if w.filtered { // the status counts it since the pipeline's start, so make up for what edit subtracts
+			ws.pipeline.live.filtered.Add(1)
+		}
+		ws.edit(id, func(w *watch) { *w = watch{reread: w.reread, lookup: w.lookup, baseline: w.baseline} })
+	}
+}
