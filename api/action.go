@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"net/http"
 	"time"
@@ -18,8 +19,9 @@ import (
 type operatorAction struct {
 	// plan returns sentences on the action's effects. Its error is the reason why the order would
 	// be rejected, and comes from the checks that do makes too. It changes nothing and calls no
-	// other node.
-	plan func(s *server, now v1.Status, f formValues) ([]string, error)
+	// other node. Call it through planOrder, which checks that there is a leader.
+	plan               func(s *server, now v1.Status, f formValues) ([]string, error)
+	worksWithoutLeader bool
 	// do performs the action. by names the operator.
 	do      func(s *server, r *http.Request, by string, f formValues) (writeResult, error)
 	timeout time.Duration // for do; 0 means writeTimeout
@@ -72,13 +74,24 @@ func (s *server) plan(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	effects, err := action.plan(s, s.deps.Status(), urlValues(r))
+	effects, err := s.planOrder(r.Context(), action, urlValues(r))
 	plan := v1.Plan{Effects: effects}
 	ensureNonNil(&plan.Effects)
 	if err != nil {
 		plan.Refusal = new(errorBody(err))
 	}
 	writeJSON(w, http.StatusOK, plan)
+}
+
+// planOrder returns the effects of an order, and the reason why it would be rejected. It waits
+// briefly for a leader, because an order does not fail for an election in progress either.
+func (s *server) planOrder(ctx context.Context, action operatorAction, f formValues) ([]string, error) {
+	if !action.worksWithoutLeader {
+		if err := s.deps.Leadership.AwaitLeader(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return action.plan(s, s.deps.Status(), f)
 }
 
 // actionRoute returns the API's handler for an action whose order is in the URL.

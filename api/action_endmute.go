@@ -32,8 +32,6 @@ func planEndMute(_ *server, status v1.Status, f formValues) ([]string, error) {
 	switch {
 	case status.Role == "Witness":
 		return nil, ErrWitnessMute
-	case i < 0 && status.Leader == "": // a restarted node gets the newest state only from a leader
-		return nil, fmt.Errorf("%w, so this node may not know all mutes", ErrNoLeader)
 	case i < 0:
 		return nil, fmt.Errorf("%w: %q; it may have ended already", ErrMuteNotFound, human.Clip(f["id"], 40))
 	case status.Mutes[i].Schedule != "":

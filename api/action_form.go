@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"mime"
 	"net/http"
 	"net/url"
@@ -172,7 +173,11 @@ func (s *server) renderAction(
 
 	hasTarget := view.Ask == nil || f[view.Ask.Name] != ""
 	if hasTarget && offersForm {
-		effects, err := action.plan(s, view.Status, f)
+		// The form has the checkboxes that confirm a risk, so their absence must not hide it.
+		confirmed := maps.Clone(f)
+		confirmed["force"] = "true"
+		confirmed["unlocked"] = "true"
+		effects, err := s.planOrder(r.Context(), action, confirmed)
 		if err == nil && action.details != nil {
 			view.Mute, err = action.details(s, r, f)
 		}
@@ -182,7 +187,7 @@ func (s *server) renderAction(
 			view.Button = action.button
 			view.Code = s.codes.issue(action.formID(f), r.RemoteAddr)
 			if action.choices != nil {
-				view.Choices = action.choices(view.Status, f)
+				view.Choices = action.choices(s.deps.Status(), f)
 			}
 		case outcome == nil:
 			code, view.Outcome = errorOutcome(err)

@@ -81,14 +81,10 @@ var muteEndings = []page.Radio{
 }
 
 // planMute returns the effects that any mute has while it lasts; muteEndings describes the effects
-// of its end. The leader judges the selection, in Actions.PreviewMute. Without a leader, the user is
-// spared a form that would be rejected, and the wait for that preview.
+// of its end. The leader judges the selection, in Actions.PreviewMute.
 func planMute(_ *server, status v1.Status, _ formValues) ([]string, error) {
-	switch {
-	case status.Role == "Witness":
+	if status.Role == "Witness" {
 		return nil, ErrWitnessMute
-	case status.Leader == "":
-		return nil, ErrNoLeader
 	}
 	return v1.MutedAlertEffects(), nil
 }

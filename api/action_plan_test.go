@@ -19,13 +19,15 @@ func TestAPlanSaysWhatWouldHappenAndChangesNothing(t *testing.T) {
 		{status: healthy(), order: "maintenance?action=enter&node=scomc2.contoso.com", effect: "you can stop secondary."},
 		{status: healthy(), order: "maintenance?action=enter&node=witness", refusal: "needs no maintenance"},
 		{status: healthy(), order: "maintenance?action=stop", refusal: "action must be"},
-		{status: lonely(), order: "maintenance?action=enter", refusal: "not safe to stop"},
+		{status: lonely(), order: "maintenance?action=enter", refusal: "no leader"},
 		{status: healthy(), order: "transfer?to=primary", effect: "is the leader already"},
 		{status: healthy(), order: "transfer?to=witness", refusal: "is a witness"},
 		{status: healthy(), order: "takeover?force=true", refusal: "the cluster has a leader: primary"},
 		{status: lonely(), order: "takeover", effect: "Warning: primary had committed 3 entries", refusal: "force is required"},
 		{status: lonely(), order: "takeover?force=true", effect: "Warning: primary had committed 3 entries"},
-		{status: lonely(), order: "end-mute?id=a", refusal: "may not know all mutes"},
+		{status: lonely(), order: "end-mute?id=a", refusal: "no leader"},
+		{status: broken(), order: "try?what=scom", refusal: "confirm that the account was unlocked"},
+		{status: broken(), order: "try?what=scom&unlocked=true", effect: "The leader queries SCOM now."},
 		{status: healthy(), order: "rewind?to=1h", effect: "6 open alerts"},
 	} {
 		n := &node{status: c.status}

@@ -125,7 +125,7 @@ func TestActsThatCannotBeDone(t *testing.T) {
 		says   string
 		form   bool
 	}{
-		{alone, "/act/transfer", 409, "no other node that can become leader", false},
+		{alone, "/act/transfer", 409, "only one node that can be the leader", false},
 		{none, "/act/transfer", 503, "no leader", false},
 		{away, "/act/transfer", 409, "secondary (scomc2.contoso.com) is unreachable (timeout)", false},
 		{acted(), "/act/retry-request?id=nonsense", 404, "not found", false},

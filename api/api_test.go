@@ -59,6 +59,7 @@ func (n *node) handler(token string) http.Handler {
 	c := prometheus.NewCounter(prometheus.CounterOpts{Name: "scomconnector_test_total", Help: "a series"})
 	reg.MustRegister(c)
 	c.Add(3)
+	n.office.status = n.current
 	// Most tests are not about access, so a node without these tokens admits every client.
 	listed := n.listed
 	if listed == nil && token == "" && n.callers == "" {

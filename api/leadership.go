@@ -18,6 +18,8 @@ import (
 // any node. Its methods may be called concurrently, may block until ctx is done, and return the
 // errors of this package. The parameter by names the operator.
 type Leadership interface {
+	// AwaitLeader waits a few seconds for a leader that can commit. It changes nothing.
+	AwaitLeader(ctx context.Context) error
 	// SetMaintenance puts a node into maintenance, in which it does not lead, or takes it out. If
 	// the node was the leader, the method returns once the other node leads.
 	SetMaintenance(ctx context.Context, o v1.MaintenanceOrder, by string) (v1.Leadership, error)
@@ -36,6 +38,11 @@ var (
 	// because the intended leader cannot lead, or a node is not safe to stop.
 	ErrNodeUnfit = newStatusError(http.StatusConflict, "no failover",
 		"fix the problem named above; /maintenance shows what each node can do")
+	// ErrNoSuccessor means that a transfer names no node, and no other node can lead.
+	ErrNoSuccessor = &HintedError{
+		Err:  fmt.Errorf("%w: this cluster has only one node that can be the leader", ErrNodeUnfit),
+		Hint: "add a Secondary, so that delivery continues while this machine is down",
+	}
 	// ErrLeaderAlive means that a takeover is pointless because the cluster has a leader.
 	ErrLeaderAlive = newStatusError(http.StatusConflict, "the cluster has a leader",
 		"no takeover is needed; for a planned failover, use transfer or maintenance")
@@ -58,17 +65,16 @@ func planTransfer(_ *server, status v1.Status, f formValues) ([]string, error) {
 			return nil, err
 		}
 		successor = status.Member(to)
+	} else if !exists {
+		return nil, ErrNoSuccessor
+	}
+	if successor.Node == status.Leader {
+		return []string{status.Leader + " is the leader already, so this changes nothing."}, nil
 	}
 
 	blocker := safety.CheckTakeover(&status, successor)
-	switch {
-	case status.Leader == "":
-		return nil, fmt.Errorf("%w to fail over from", ErrNoLeader)
-	case successor.Node == status.Leader:
-		return []string{status.Leader + " is the leader already, so this changes nothing."}, nil
-	case !exists:
-		return nil, fmt.Errorf("%w: the cluster has no other node that can become leader", ErrNodeUnfit)
-	case blocker != nil && !blocker.Forceable:
+	isOverridden := blocker != nil && blocker.Forceable && f.isTicked("force")
+	if blocker != nil && !isOverridden {
 		return nil, &HintedError{Err: fmt.Errorf("%w: %s", ErrNodeUnfit, blocker.Reason), Hint: blocker.Remedy}
 	}
 	return page.HandoverPreview(status.Leader, successor, blocker), nil

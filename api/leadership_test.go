@@ -16,9 +16,17 @@ import (
 
 // fakeOffice notes what it is asked for and does it at once, or refuses with err, or hangs.
 type fakeOffice struct {
-	err  error
-	hang bool
-	got  []string
+	err    error
+	hang   bool
+	got    []string
+	status func() v1.Status
+}
+
+func (f *fakeOffice) AwaitLeader(context.Context) error {
+	if f.status().Leader == "" {
+		return ErrNoLeader
+	}
+	return nil
 }
 
 func (f *fakeOffice) do(ctx context.Context, what string, leader string) (v1.Leadership, error) {

@@ -27,7 +27,7 @@ var maintenanceActions = map[string]operatorAction{
 		},
 	},
 	"takeover": {
-		title: "takeover", plan: planTakeover, timeout: takeoverTimeout,
+		title: "takeover", plan: planTakeover, timeout: takeoverTimeout, worksWithoutLeader: true,
 		do: func(s *server, r *http.Request, by string, f formValues) (writeResult, error) {
 			return s.takeOver(r, by, v1.TakeoverOrder{Force: f.isTicked("force")})
 		},

@@ -84,6 +84,10 @@ func planTry(_ *server, status v1.Status, f formValues) ([]string, error) {
 		return nil, err
 	}
 
+	if next, isPaused := order.PausedLogon(status.NextTries); isPaused && !order.Unlocked {
+		return nil, fmt.Errorf("%w: %s", ErrLogonRejected, PausedLogonText(next))
+	}
+
 	var text []string
 	for _, next := range order.Select(status.NextTries) {
 		text = append(text, page.NextTryText(next, status.Time))
@@ -98,6 +102,11 @@ func planTry(_ *server, status v1.Status, f formValues) ([]string, error) {
 		return append(text, "The leader sends the oldest waiting alert now. The result takes up to 30 s."), nil
 	}
 	return append(text, "The leader queries SCOM now. The result takes up to 30 s."), nil
+}
+
+// PausedLogonText explains ErrLogonRejected for the server whose logon is paused.
+func PausedLogonText(paused v1.NextTry) string {
+	return "Authentication failed for " + cmp.Or(paused.Account, paused.Name) + ". " + v1.LogOnWarning(paused.LogOn)
 }
 
 // unlockedCheckbox returns the checkbox that must be ticked before a rejected log-on is retried. If

@@ -55,6 +55,7 @@ func scenes(t *testing.T, gone string) string {
 		"standby":       {status: standbyStatus(srv.URL, gone)},
 		"impossible":    {status: impossibleStatus(gone)},
 		"lone":          {status: loneStatus(gone)},
+		"led":           {status: ledStatus(gone)},
 		"calm":          {status: calmStatus(gone)},
 		"whole":         {status: wholeStatus(srv.URL)},
 		"outdated":      {status: outdatedStatus(srv.URL)},
@@ -96,6 +97,13 @@ func (s *scene) now() v1.Status {
 	status.Verdict.Headline = cmp.Or(status.Verdict.Headline, status.Verdict.Text)
 	safety.MarkSafeToStop(&status)
 	return status
+}
+
+func (s *scene) AwaitLeader(context.Context) error {
+	if s.now().Leader == "" {
+		return api.ErrNoLeader
+	}
+	return nil
 }
 
 func (s *scene) SetMaintenance(_ context.Context, o v1.MaintenanceOrder, _ string) (v1.Leadership, error) {
@@ -214,6 +222,13 @@ func stickyStatus(url, gone string) v1.Status {
 	return s
 }
 
+// ledStatus is what the survivor of a pair shows after it has taken over.
+func ledStatus(primary string) v1.Status {
+	s := loneStatus(primary)
+	s.Leader = s.Node
+	return s
+}
+
 // loneStatus is what the survivor of a pair shows, whose Primary is at that address.
 func loneStatus(primary string) v1.Status {
 	s := standbyStatus(primary, primary)
@@ -253,8 +268,8 @@ func TestChangesThatAskFirst(t *testing.T) {
 		{"", "takeover --url NODE/calm", 1, "Take over on secondary? [y/N] "},
 		{"yes\n", "takeover --url NODE/calm", 0, "Take over on secondary? [y/N] secondary is the leader.\n"},
 		{"y\n", "takeover --force --url NODE/lone", 0, "Take over on secondary? [y/N] secondary is the leader.\n"},
-		{"n\n", "cursors rewind --to 2026-01-02T01:00:00Z --url NODE/lone", 1, "Rewind now? [y/N] Nothing was changed.\n"},
-		{"y\n", "cursors rewind --to 2026-01-02T01:00:00Z --url NODE/lone", 0,
+		{"n\n", "cursors rewind --to 2026-01-02T01:00:00Z --url NODE/led", 1, "Rewind now? [y/N] Nothing was changed.\n"},
+		{"y\n", "cursors rewind --to 2026-01-02T01:00:00Z --url NODE/led", 0,
 			"Rewound to 2026-01-02 01:00:00Z; cursors show and the status page show its progress.\n"},
 		{"no\n", "members remove witness --url NODE/pair", 1, "[y/N] Nothing was changed.\n"},
 		{"y\n", "members remove witness --url NODE/pair", 0, "still lists the member.\n"},

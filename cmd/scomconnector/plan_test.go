@@ -17,7 +17,7 @@ import (
 func TestCommandsPrintTheNodesPlan(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ node, command, action, order string }{
-		{"lone", "cursors rewind --to 2026-01-02T01:00:00Z", "rewind", "to=2026-01-02T01:00:00Z"},
+		{"led", "cursors rewind --to 2026-01-02T01:00:00Z", "rewind", "to=2026-01-02T01:00:00Z"},
 		{"lone", "takeover --force", "takeover", "force=true"},
 		{"whole", "transfer secondary", "transfer", "to=secondary"},
 		{"whole", "maintenance enter", "maintenance", "action=enter"},

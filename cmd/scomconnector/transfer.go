@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net/url"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -33,7 +34,7 @@ Exit code: 0 once that node is the leader; 1 if it was refused.`,
 		if to != "" && to != request.To {
 			return usageError{errors.New("name the new leader only once")}
 		}
-		n.announcePlan(t, "transfer", url.Values{"to": {request.To}})
+		n.announcePlan(t, "transfer", url.Values{"to": {request.To}, "force": {strconv.FormatBool(request.Force)}})
 		leadership, err := n.Transfer(context.Background(), request)
 		if err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -34,7 +35,9 @@ Exit code: 0 if it works, 1 if it fails or could not be retried.`,
 			request.What = v1.TryLAM
 			request.Destination = target
 		}
-		n.announcePlan(t, "try", url.Values{"what": {request.What}, "destination": {request.Destination}})
+		n.announcePlan(t, "try", url.Values{
+			"what": {request.What}, "destination": {request.Destination}, "unlocked": {strconv.FormatBool(*unlocked)},
+		})
 		result, err := n.Try(context.Background(), request)
 		if err != nil {
 			return err

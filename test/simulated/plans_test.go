@@ -107,3 +107,63 @@ func TestThePlanOfMaintenanceRefusesWhatForceCannotOvercome(t *testing.T) {
 		refuses("secondary", "secondary", "leave")
 	})
 }
+
+// plannedRefusal returns the refusal in an order's plan, which may be nil.
+func (w *world) plannedRefusal(node, order string) *v1.Error {
+	w.t.Helper()
+	_, text := w.callAPI(node, http.MethodGet, "/api/v1/plans/"+order, "")
+	var plan v1.Plan
+	if err := json.Unmarshal([]byte(text), &plan); err != nil {
+		w.t.Fatal(err)
+	}
+	return plan.Refusal
+}
+
+func TestThePlanOfATransferNeedsForceIfTheOrderDoes(t *testing.T) {
+	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
+		w.formed()
+		w.sever("secondary", "scom1")
+		w.pass(5 * time.Minute)
+
+		refusal := w.plannedRefusal("primary", "transfer")
+		code, response := w.callAPI("primary", http.MethodPost, "/api/v1/transfer", `{}`)
+		if refusal == nil || code != http.StatusConflict || !strings.Contains(refusal.Error, "is not ready for a failover") {
+			t.Errorf("got the refusal %v and the response %s, want both to say that the standby is not ready", refusal, response)
+		}
+		if page := w.get("primary", "/act/transfer"); !strings.Contains(page, `name="force"`) {
+			t.Errorf("the page does not offer force:\n%s", mainText(page))
+		}
+
+		refusal = w.plannedRefusal("primary", "transfer?force=true")
+		code, response = w.callAPI("primary", http.MethodPost, "/api/v1/transfer", `{"force": true}`)
+		if refusal != nil || code != http.StatusOK {
+			t.Errorf("with force: got the refusal %v and the response %s, want a failover", refusal, response)
+		}
+	})
+}
+
+func TestWithoutALeaderThePlanRefusesWhatTheOrderRefuses(t *testing.T) {
+	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
+		w.formed()
+		id := w.group.Raise(diskFull)
+		w.awaitDelivered(time.Minute)
+		w.stop("witness")
+		w.stop("primary")
+		w.pass(30 * time.Second)
+
+		to := time.Now().Add(-time.Hour).UTC().Format(time.RFC3339)
+		for _, c := range []struct{ order, route, body string }{
+			{"transfer", "/api/v1/transfer", `{}`},
+			{"rewind?to=" + to, "/api/v1/cursors/rewind", fmt.Sprintf(`{"to": %q}`, to)},
+			{"try?what=lam", "/api/v1/try", `{"what": "lam"}`},
+			{"send?id=" + id, "/api/v1/alerts/" + id + "/send", ""},
+		} {
+			refusal := w.plannedRefusal("secondary", c.order)
+			pageCode, _ := w.callAPI("secondary", http.MethodGet, "/act/"+c.order, "")
+			code, response := w.callAPI("secondary", http.MethodPost, c.route, c.body)
+			if refusal == nil || code != http.StatusServiceUnavailable || pageCode != code {
+				t.Errorf("%s: got the refusal %v, %d from the page, and %d %s", c.order, refusal, pageCode, code, response)
+			}
+		}
+	})
+}

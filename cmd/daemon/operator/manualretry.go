@@ -85,8 +85,7 @@ func (a *Actions) serveTry(_ context.Context, req jobRequest) (tryResponse, erro
 func (a *Actions) beginTry(req jobRequest) (run func() tryResponse, rejection tryResponse) {
 	order := v1.TryOrder{What: req.What, Destination: req.Destination}
 	if next, isPaused := order.PausedLogon(a.status().NextTries); isPaused && !req.Unlocked {
-		text := "Authentication failed for " + cmp.Or(next.Account, next.Name) + ". " + v1.LogOnWarning(next.LogOn)
-		return nil, tryResponse{Fault: faultLogOn, Text: text}
+		return nil, tryResponse{Fault: faultLogOn, Text: api.PausedLogonText(next)}
 	}
 
 	running, done := a.delivery.AcquirePipelines()

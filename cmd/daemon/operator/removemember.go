@@ -57,7 +57,7 @@ func rejectRemoval(id, hint, reason string) error {
 // moveLeadershipFrom makes this node the leader if the member leads, unless this node is a witness.
 // It fails if this node could not deliver.
 func (l Leadership) moveLeadershipFrom(ctx context.Context, id, by string) error {
-	if v, err := l.awaitLeader(ctx); err != nil || v.Leader != id || l.Node.Role == cluster.Witness {
+	if err := l.AwaitLeader(ctx); err != nil || l.View().Leader != id || l.Node.Role == cluster.Witness {
 		return err
 	}
 	if _, seen := l.Machines.LastSeen(id); !seen { // the removal would be refused after the handover
