@@ -76,7 +76,6 @@ func (s *server) plan(w http.ResponseWriter, r *http.Request) {
 
 	effects, err := s.planOrder(r.Context(), action, urlValues(r))
 	plan := v1.Plan{Effects: effects}
-	ensureNonNil(&plan.Effects)
 	if err != nil {
 		plan.Refusal = new(errorBody(err))
 	}

@@ -34,9 +34,7 @@ func (s *server) cursors(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	list := v1.CursorList{Cursors: s.deps.Cursors.List(to)}
-	ensureNonNil(&list.Cursors)
-	writeJSON(w, http.StatusOK, list)
+	writeJSON(w, http.StatusOK, v1.CursorList{Cursors: s.deps.Cursors.List(to)})
 }
 
 var rewindAction = operatorAction{

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
@@ -87,7 +86,7 @@ func (s *server) renderEventData(ctx context.Context, t topic, status v1.Status)
 	if t.format == formatPage {
 		return s.renderLivePage(ctx, t.page, page.Frame{Status: status, Zone: t.zone, Update: true})
 	}
-	text, err := json.Marshal(statusWithEmptyLists(status))
+	text, err := marshalJSON(status)
 	return string(text), err
 }
 

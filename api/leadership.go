@@ -109,7 +109,6 @@ func leadershipResult(auditText string, l v1.Leadership, err error) writeResult 
 	if err == nil {
 		auditText = human.Join("; ", auditText, "leader: "+cmp.Or(l.Leader, "none"), l.Warning)
 	}
-	ensureNonNil(&l.Maintenance)
 	return writeResult{body: l, auditText: auditText, outcome: page.Outcome{Warning: l.Warning}}
 }
 
@@ -137,9 +136,7 @@ func resolveNodeID(status v1.Status, key string, node *string) error {
 
 func (s *server) members(w http.ResponseWriter, _ *http.Request) {
 	status := s.deps.Status()
-	response := v1.Members{Leader: status.Leader, Members: status.Members}
-	ensureNonNil(&response.Members)
-	writeJSON(w, http.StatusOK, response)
+	writeJSON(w, http.StatusOK, v1.Members{Leader: status.Leader, Members: status.Members})
 }
 
 func (s *server) removeMember(r *http.Request, by string) (writeResult, error) {

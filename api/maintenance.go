@@ -13,9 +13,7 @@ import (
 
 func (s *server) maintenance(w http.ResponseWriter, _ *http.Request) {
 	status := s.deps.Status()
-	leadership := v1.Leadership{Leader: status.Leader, Maintenance: status.Maintenance}
-	ensureNonNil(&leadership.Maintenance)
-	writeJSON(w, http.StatusOK, leadership)
+	writeJSON(w, http.StatusOK, v1.Leadership{Leader: status.Leader, Maintenance: status.Maintenance})
 }
 
 // maintenanceActions are the actions of the page /maintenance, by the names of their plans.

@@ -26,9 +26,7 @@ var (
 )
 
 func (s *server) mutes(w http.ResponseWriter, _ *http.Request) {
-	list := v1.MuteList{Mutes: s.deps.Status().Mutes}
-	ensureNonNil(&list.Mutes)
-	writeJSON(w, http.StatusOK, list)
+	writeJSON(w, http.StatusOK, v1.MuteList{Mutes: s.deps.Status().Mutes})
 }
 
 func (s *server) addMute(r *http.Request, by string, o v1.MuteOrder) (writeResult, error) {
@@ -49,7 +47,6 @@ func (s *server) addMute(r *http.Request, by string, o v1.MuteOrder) (writeResul
 
 func (s *server) previewMute(r *http.Request, _ string, o v1.MuteOrder) (writeResult, error) {
 	preview, err := s.deps.Actions.PreviewMute(r.Context(), o)
-	ensureNonNil(&preview.Alerts)
 	return writeResult{
 		body:      preview,
 		auditText: "preview of a mute of " + requestedSelection(o) + "; nothing was changed",

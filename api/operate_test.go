@@ -63,7 +63,7 @@ func (f *fakeSettings) Apply(_ context.Context, c SettingsChange) (ApplyResult, 
 		return ApplyResult{}, f.err
 	}
 	f.took++
-	return ApplyResult{Version: 3, ChangedKeys: []string{"Filter", "MoogServers[1]"}}, nil
+	return ApplyResult{SettingsApplied: v1.SettingsApplied{Version: 3}, ChangedKeys: []string{"Filter", "MoogServers[1]"}}, nil
 }
 
 // fakeParked has one entry.

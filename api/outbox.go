@@ -10,15 +10,11 @@ import (
 )
 
 func (s *server) outbox(w http.ResponseWriter, _ *http.Request) {
-	list := s.deps.Closes.Outbox()
-	ensureNonNil(&list.Entries)
-	ensureNonNil(&list.Settled)
-	writeJSON(w, http.StatusOK, list)
+	writeJSON(w, http.StatusOK, s.deps.Closes.Outbox())
 }
 
 func (s *server) parkedRequests(w http.ResponseWriter, _ *http.Request) {
 	list := v1.ParkedRequestList{Requests: s.deps.Closes.ParkedRequests()}
-	ensureNonNil(&list.Requests)
 	list.Count = len(list.Requests)
 	writeJSON(w, http.StatusOK, list)
 }

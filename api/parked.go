@@ -28,7 +28,6 @@ type Parked interface {
 
 func (s *server) parked(w http.ResponseWriter, _ *http.Request) {
 	list := v1.ParkedList{Entries: s.deps.Parked.List()}
-	ensureNonNil(&list.Entries)
 	list.Count = len(list.Entries)
 	writeJSON(w, http.StatusOK, list)
 }

@@ -30,6 +30,10 @@ func (s *server) writeProbeResult(w http.ResponseWriter, r *http.Request, health
 	writeText(w, http.StatusServiceUnavailable, reasons...)
 }
 
+func (s *server) status(w http.ResponseWriter, _ *http.Request) {
+	writeJSON(w, http.StatusOK, s.deps.Status())
+}
+
 func (s *server) leader(w http.ResponseWriter, _ *http.Request) {
 	if s.deps.IsLeader() {
 		writeText(w, http.StatusOK, "leader")

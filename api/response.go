@@ -1,9 +1,11 @@
 package api
 
 import (
-	"encoding/json"
 	"net/http"
 	"strings"
+
+	"github.com/go-json-experiment/json"
+	jsonv1 "github.com/go-json-experiment/json/v1"
 
 	v1 "scomconnector/api/v1"
 )
@@ -21,7 +23,7 @@ func writeText(w http.ResponseWriter, code int, lines ...string) {
 }
 
 func writeJSON(w http.ResponseWriter, code int, body any) {
-	text, err := json.Marshal(body)
+	text, err := marshalJSON(body)
 	if err != nil { // caused only by a NaN or an impossible date in our own values
 		writeInternalError(w, "the response cannot be written as JSON: "+err.Error(), "report this as a bug")
 		return
@@ -36,9 +38,8 @@ func writeInternalError(w http.ResponseWriter, message, hint string) {
 	writeJSON(w, http.StatusInternalServerError, v1.Error{Error: message, Hint: hint})
 }
 
-// ensureNonNil replaces a nil slice with an empty one, which is encoded as [] instead of null.
-func ensureNonNil[T any](list *[]T) {
-	if *list == nil {
-		*list = []T{}
-	}
+// marshalJSON encodes as encoding/json does, except that a nil slice is [], so that consumers of
+// the JSON need no check for null.
+func marshalJSON(v any) ([]byte, error) {
+	return json.Marshal(v, jsonv1.DefaultOptionsV1(), json.FormatNilSliceAsNull(false))
 }

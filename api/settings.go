@@ -55,12 +55,8 @@ type SettingsChange struct {
 
 // ApplyResult is the result of Settings.Apply.
 type ApplyResult struct {
-	Version     uint64   // the version now in use
+	v1.SettingsApplied
 	ChangedKeys []string // empty if the text was already in use
-	// UncheckedMembers are the members that could not check whether the text is usable on them.
-	UncheckedMembers []string
-	Moves            []v1.Move
-	Warnings         []string
 }
 
 // ErrWitnessSettings is returned when a witness receives a change or a test of the settings.
@@ -92,15 +88,11 @@ func (s *server) requestedVersion(r *http.Request) (v1.Settings, error) {
 }
 
 func (s *server) configVersions(w http.ResponseWriter, _ *http.Request) {
-	response := v1.SettingsVersions{Versions: s.deps.Settings.Versions()}
-	ensureNonNil(&response.Versions)
-	writeJSON(w, http.StatusOK, response)
+	writeJSON(w, http.StatusOK, v1.SettingsVersions{Versions: s.deps.Settings.Versions()})
 }
 
 func (s *server) publicKeys(w http.ResponseWriter, r *http.Request) {
-	response := v1.PublicKeys{Members: s.deps.Settings.PublicKeys(r.Context())}
-	ensureNonNil(&response.Members)
-	writeJSON(w, http.StatusOK, response)
+	writeJSON(w, http.StatusOK, v1.PublicKeys{Members: s.deps.Settings.PublicKeys(r.Context())})
 }
 
 func (s *server) applyConfig(r *http.Request, by string) (writeResult, error) {
@@ -124,18 +116,13 @@ func (s *server) applyConfig(r *http.Request, by string) (writeResult, error) {
 		auditText = fmt.Sprintf("settings: version %d in place of %d, changed: %s",
 			applied.Version, expectedVersion, strings.Join(applied.ChangedKeys, ", "))
 	}
-	if len(applied.UncheckedMembers) > 0 {
-		auditText += "; not checked by " + strings.Join(applied.UncheckedMembers, ", ")
+	if len(applied.Unchecked) > 0 {
+		auditText += "; not checked by " + strings.Join(applied.Unchecked, ", ")
 	}
 
-	response := v1.SettingsApplied{
-		Version:   applied.Version,
-		Unchecked: applied.UncheckedMembers,
-		Moves:     applied.Moves,
-		Warnings:  applied.Warnings,
-	}
-	ensureNonNil(&response.Unchecked)
-	return writeResult{body: response, auditText: auditText, warnings: applied.Warnings, etag: etag(applied.Version)}, nil
+	return writeResult{
+		body: applied.SettingsApplied, auditText: auditText, warnings: applied.Warnings, etag: etag(applied.Version),
+	}, nil
 }
 
 func readSettingsChange(r *http.Request) (c SettingsChange, err error) {
@@ -154,14 +141,12 @@ func (s *server) previewConfig(r *http.Request, _ string) (writeResult, error) {
 		return writeResult{}, err
 	}
 	preview, err := s.deps.Settings.Preview(r.Context(), change)
-	ensureNonNil(&preview.Warnings)
 	return writeResult{body: preview, auditText: "preview of settings; nothing was changed"}, err
 }
 
 // proxyPasswords needs write access, because its result reveals which secrets contain an account.
 func (s *server) proxyPasswords(r *http.Request, _ string, o v1.ProxyPasswordOrder) (writeResult, error) {
 	proxies, err := s.deps.Settings.ProxyPasswords(r.Context(), o)
-	ensureNonNil(&proxies)
 	return writeResult{
 		body:      v1.ProxyPasswords{Proxies: proxies},
 		auditText: "preview of the proxies' passwords; nothing was changed",
@@ -193,7 +178,6 @@ func (s *server) testConfig(r *http.Request, _ string) (writeResult, error) {
 	for _, t := range servers {
 		auditText += fmt.Sprintf("; %s: %s", t.Server, t.Result)
 	}
-	ensureNonNil(&servers)
 	return writeResult{
 		body:      v1.SettingsTested{Servers: servers, Warnings: preview.Warnings},
 		auditText: auditText,

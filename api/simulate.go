@@ -31,7 +31,6 @@ func (s *server) simulate(r *http.Request, _ string) (writeResult, error) {
 	}
 
 	result, err := s.deps.Actions.Simulate(r.Context(), text, query)
-	ensureNonNil(&result.Moves)
 	return writeResult{
 		body:      result,
 		auditText: fmt.Sprintf("settings simulated with %d alerts; nothing was changed", result.Tried),

@@ -213,7 +213,7 @@ func TestEveryMemberInContactChecksTheSettings(t *testing.T) {
 		}
 		n := nodeOf(f, nil)
 		applied, err := operator.Settings{Cluster: n.cluster, Log: n.log}.Apply(t.Context(), api.SettingsChange{Text: []byte(c.text)})
-		unchecked := applied.UncheckedMembers
+		unchecked := applied.Unchecked
 		if (err != nil) != (len(c.want) > 0) || !slices.Equal(unchecked, c.unchecked) {
 			t.Errorf("%s: got %q, %v; want %q", name, unchecked, err, c.unchecked)
 		}

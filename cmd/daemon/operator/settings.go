@@ -159,7 +159,7 @@ func (s Settings) Apply(ctx context.Context, change api.SettingsChange) (api.App
 		return api.ApplyResult{}, err
 	}
 	if current.Version > 0 && bytes.Equal(text, current.Text) {
-		return api.ApplyResult{Version: current.Version}, nil
+		return api.ApplyResult{SettingsApplied: v1.SettingsApplied{Version: current.Version}}, nil
 	}
 	if current.Version != change.ExpectedVersion {
 		return api.ApplyResult{}, staleVersionError(current.Version, change.ExpectedVersion)
@@ -193,13 +193,8 @@ func (s Settings) Apply(ctx context.Context, change api.SettingsChange) (api.App
 	}
 	s.awaitVersion(ctx, res.Version)
 
-	return api.ApplyResult{
-		Version:          res.Version,
-		ChangedKeys:      changedKeys(current.Text, text),
-		UncheckedMembers: unchecked,
-		Moves:            preview.Moves,
-		Warnings:         preview.Warnings,
-	}, nil
+	applied := v1.SettingsApplied{Version: res.Version, Unchecked: unchecked, Moves: preview.Moves, Warnings: preview.Warnings}
+	return api.ApplyResult{SettingsApplied: applied, ChangedKeys: changedKeys(current.Text, text)}, nil
 }
 
 func staleVersionError(current, expected uint64) error {
