@@ -121,12 +121,6 @@ func (s *server) checkToken(r *http.Request, kind string, t token, given string)
 	return line >= 0
 }
 
-// maySeeFormPage reports whether a client that submitted a form with this token may see the form's
-// page.
-func (s *server) maySeeFormPage(r *http.Request, token string) bool {
-	return s.mayRead(r) || s.operatorToken.matches(token)
-}
-
 // authorizeOperator checks that a request may write, and returns the operator's name for the audit
 // log.
 //

@@ -41,19 +41,17 @@ func (s *server) submitActionForm(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	outcome, err := s.performForm(r, action, form, formErr)
-	if err != nil {
-		s.rejectForm(w, r, form["token"], err, func(code int, outcome *page.Outcome) {
-			s.renderAction(w, r, code, action, form, outcome)
-		})
-		return
+	if code, outcome := s.performForm(w, r, action, form, formErr); outcome != nil {
+		s.renderAction(w, r, code, action, form, outcome)
 	}
-	s.renderAction(w, r, http.StatusOK, action, form, &outcome)
 }
 
 // performForm authorises, performs and audits the order of a submitted form. formErr is the error
-// of readForm, which is reported only to an authorised client.
-func (s *server) performForm(r *http.Request, action operatorAction, form formValues, formErr error) (page.Outcome, error) {
+// of readForm, which is reported only to an authorised client. If the order fails and the client may
+// not read the page, performForm responds with only the error, as JSON, and the outcome is nil.
+func (s *server) performForm(
+	w http.ResponseWriter, r *http.Request, action operatorAction, form formValues, formErr error,
+) (code int, outcome *page.Outcome) {
 	result, err := s.executeWrite(r, form["token"], form["token"] != "", cmp.Or(action.timeout, writeTimeout),
 		func(r *http.Request, by string) (result writeResult, err error) {
 			err = formErr
@@ -66,7 +64,18 @@ func (s *server) performForm(r *http.Request, action operatorAction, form formVa
 			result.auditText = "page: " + cmp.Or(result.auditText, action.describe(form))
 			return result, err
 		})
-	return result.outcome, err
+	if err == nil {
+		return http.StatusOK, &result.outcome
+	}
+	if !s.mayRead(r) && !s.operatorToken.matches(form["token"]) {
+		writeError(w, err)
+		return 0, nil
+	}
+
+	code, outcome = errorOutcome(err)
+	outcome.Next = formHint(err, outcome.Next)
+	setErrorHeaders(w, code, err)
+	return code, outcome
 }
 
 // previewField names the button that shows a form again with the entered values, and changes
@@ -114,21 +123,6 @@ func (a operatorAction) formID(f formValues) string {
 		form += fmt.Sprintf("\x00%q", f[name])
 	}
 	return form
-}
-
-// rejectForm responds to a failed form by calling render with the error. A client that may not read
-// the page gets only the error, as JSON.
-func (s *server) rejectForm(
-	w http.ResponseWriter, r *http.Request, token string, err error, render func(code int, outcome *page.Outcome),
-) {
-	if !s.maySeeFormPage(r, token) {
-		writeError(w, err)
-		return
-	}
-	code, outcome := errorOutcome(err)
-	outcome.Next = formHint(err, outcome.Next)
-	setErrorHeaders(w, code, err)
-	render(code, outcome)
 }
 
 // formHint replaces a hint that is meant for API clients with one that fits a form.

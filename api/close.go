@@ -10,6 +10,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/retry"
 )
 
@@ -73,11 +74,8 @@ func (s *server) handleClose(w http.ResponseWriter, r *http.Request) {
 			err = applyCloseRules(&parsed, rules)
 		}
 	}
-	if err != nil {
-		s.recordRejection(w, r, parsed.alert, err)
-	}
-
 	if errors.Is(err, errMalformed) || errors.Is(err, errTooLarge) {
+		s.recordRejection(w, r, parsed.alert, err)
 		withinLimit := s.invalidLimiter.allow(r.RemoteAddr)
 		logged := err
 		if id := parsed.id(); id != "" {
@@ -90,23 +88,9 @@ func (s *server) handleClose(w http.ResponseWriter, r *http.Request) {
 		writeCloseError(w, parsed.id(), err)
 		return
 	}
-	if err != nil {
-		s.audit.logClose(r, caller, parsed, "not accepted", err)
-		writeCloseError(w, parsed.id(), err)
-		return
-	}
-
-	parsed.request.From = caller
-	s.submitAndRespond(w, r, caller, parsed)
-}
-
-// submitAndRespond submits a valid request and writes the result.
-func (s *server) submitAndRespond(w http.ResponseWriter, r *http.Request, caller string, parsed parsedClose) {
-	response := v1.CloseAnswer{Success: true, ID: parsed.id(), Status: "already_closed", Ignored: parsed.ignoredKeys}
-	var err error
-	if parsed.isSelfOrSCOMEvent {
-		s.deps.Senders.RecordAccepted(hostOf(r.RemoteAddr), parsed.alert)
-	} else {
+	var response v1.CloseAnswer
+	if err == nil {
+		parsed.request.From = caller
 		response, err = s.submit(w, r, parsed)
 	}
 	if err != nil {
@@ -116,11 +100,12 @@ func (s *server) submitAndRespond(w http.ResponseWriter, r *http.Request, caller
 		return
 	}
 
-	outcome := response.Status + " " + response.Request
-	if response.Reason != "" {
-		outcome += ": " + response.Reason
-	}
-	s.audit.logClose(r, caller, parsed, outcome, nil)
+	s.audit.logClose(r, caller, parsed, human.Join(": ", response.Status+" "+response.Request, response.Reason), nil)
+	writeCloseAnswer(w, response)
+}
+
+// writeCloseAnswer responds to a close request that was accepted, and that SCOM may have rejected.
+func writeCloseAnswer(w http.ResponseWriter, response v1.CloseAnswer) {
 	if response.Status != "refused" {
 		writeJSON(w, http.StatusOK, response)
 		return
@@ -161,6 +146,11 @@ func (s *server) awaitCloseRules(w http.ResponseWriter, r *http.Request) (CloseR
 // submit puts a request into the outbox, and waits for SCOM's result if the request has a wait
 // parameter.
 func (s *server) submit(w http.ResponseWriter, r *http.Request, parsed parsedClose) (v1.CloseAnswer, error) {
+	if parsed.isSelfOrSCOMEvent {
+		s.deps.Senders.RecordAccepted(hostOf(r.RemoteAddr), parsed.alert)
+		return v1.CloseAnswer{Success: true, ID: parsed.id(), Status: "already_closed", Ignored: parsed.ignoredKeys}, nil
+	}
+
 	extendDeadlines(w, parsed.leaderTimeout+parsed.wait)
 	id, err := s.commit(r.Context(), parsed)
 	if errors.Is(err, ErrInvalid) {

@@ -14,7 +14,7 @@ import (
 )
 
 // withJSONBody adapts a write handler that takes a decoded JSON body.
-func withJSONBody[O any](handle func(*http.Request, string, O) (writeResult, error)) func(*http.Request, string) (writeResult, error) {
+func withJSONBody[O any](handle func(*http.Request, string, O) (writeResult, error)) writeHandler {
 	return func(r *http.Request, by string) (writeResult, error) {
 		var body O
 		if err := readJSONBody(r, &body); err != nil {

@@ -111,15 +111,14 @@ func (s *server) submitMaintenanceForm(w http.ResponseWriter, r *http.Request) {
 		action = maintenanceActions["takeover"]
 	}
 
-	outcome, err := s.performForm(r, action, form, formErr)
-	if err != nil {
-		s.rejectForm(w, r, form["token"], err, func(code int, outcome *page.Outcome) {
-			s.renderMaintenance(w, r, code, form, outcome)
-		})
+	code, outcome := s.performForm(w, r, action, form, formErr)
+	if outcome == nil {
 		return
 	}
-	// Without an action, the form offers to undo the change.
-	s.renderMaintenance(w, r, http.StatusOK, formValues{"node": form["node"]}, &outcome)
+	if !outcome.Refused { // without an action, the form offers to undo the change
+		form = formValues{"node": form["node"]}
+	}
+	s.renderMaintenance(w, r, code, form, outcome)
 }
 
 func (s *server) renderMaintenance(w http.ResponseWriter, r *http.Request, code int, f formValues, outcome *page.Outcome) {

@@ -36,11 +36,12 @@ type writeResult struct {
 	warnings []string // each gets a line in the audit log
 }
 
+// writeHandler carries out an authorised write. by names the operator.
+type writeHandler func(r *http.Request, by string) (writeResult, error)
+
 // requireOperator turns a write handler into an http.Handler that authorises and audits the
-// request. The handler's parameter by names the operator.
-func (s *server) requireOperator(
-	timeout time.Duration, h func(r *http.Request, by string) (writeResult, error),
-) http.Handler {
+// request.
+func (s *server) requireOperator(timeout time.Duration, h writeHandler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		token, hasToken := bearerToken(r)
 		result, err := s.executeWrite(r, token, hasToken, timeout, h)
@@ -60,8 +61,9 @@ func (s *server) requireOperator(
 }
 
 // executeWrite checks that the client may write, runs h with a timeout, and audits the result.
-func (s *server) executeWrite(r *http.Request, token string, hasToken bool, timeout time.Duration,
-	h func(r *http.Request, by string) (writeResult, error)) (writeResult, error) {
+func (s *server) executeWrite(
+	r *http.Request, token string, hasToken bool, timeout time.Duration, h writeHandler,
+) (writeResult, error) {
 	by, err := s.authorizeOperator(r, token, hasToken)
 	if err != nil {
 		s.audit.logRejectedWrite(r, err, s.invalidLimiter)
