@@ -118,6 +118,11 @@ func get[T any](ctx context.Context, c *Client, path string) (T, error) {
 	return fetch[T](ctx, c, request{method: http.MethodGet, path: path})
 }
 
+// post sends an order as JSON. A nil order leaves the body empty.
+func post[T any](ctx context.Context, c *Client, path string, order any, timeout time.Duration) (T, error) {
+	return fetch[T](ctx, c, request{method: http.MethodPost, path: path, payload: order, timeout: timeout})
+}
+
 // fetch sends a request and decodes the response as a T.
 func fetch[T any](ctx context.Context, c *Client, req request) (T, error) {
 	var result T

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"net/http"
 	"net/url"
 	"time"
 
@@ -22,5 +21,5 @@ func (c *Client) Cursors(ctx context.Context, to time.Time) ([]v1.Cursor, error)
 
 // Rewind moves a pipeline's cursor back, so that everything from that time on is sent again.
 func (c *Client) Rewind(ctx context.Context, o v1.RewindOrder) (v1.Rewound, error) {
-	return fetch[v1.Rewound](ctx, c, request{method: http.MethodPost, path: "/api/v1/cursors/rewind", payload: o})
+	return post[v1.Rewound](ctx, c, "/api/v1/cursors/rewind", o, writeTimeout)
 }

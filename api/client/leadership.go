@@ -21,20 +21,15 @@ func (c *Client) RemoveMember(ctx context.Context, nodeID string) error {
 // Maintain puts a node into maintenance or takes it out. If the node was the leader, Maintain
 // returns once the other node leads.
 func (c *Client) Maintain(ctx context.Context, o v1.MaintenanceOrder) (v1.Leadership, error) {
-	return fetch[v1.Leadership](ctx, c, request{method: http.MethodPost, path: "/api/v1/maintenance", payload: o})
+	return post[v1.Leadership](ctx, c, "/api/v1/maintenance", o, writeTimeout)
 }
 
 // Transfer makes another node the leader, and returns once that node leads.
 func (c *Client) Transfer(ctx context.Context, o v1.TransferOrder) (v1.Leadership, error) {
-	return fetch[v1.Leadership](ctx, c, request{method: http.MethodPost, path: "/api/v1/transfer", payload: o})
+	return post[v1.Leadership](ctx, c, "/api/v1/transfer", o, writeTimeout)
 }
 
 // TakeOver makes this client's node the leader without a majority, and returns once it leads.
 func (c *Client) TakeOver(ctx context.Context, o v1.TakeoverOrder) (v1.Leadership, error) {
-	return fetch[v1.Leadership](ctx, c, request{
-		method:  http.MethodPost,
-		path:    "/api/v1/takeover",
-		payload: o,
-		timeout: takeoverTimeout,
-	})
+	return post[v1.Leadership](ctx, c, "/api/v1/takeover", o, takeoverTimeout)
 }

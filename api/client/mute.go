@@ -16,7 +16,7 @@ func (c *Client) Mutes(ctx context.Context) ([]v1.Mute, error) {
 
 // Mute adds a mute. If the response is lost, it is safe to repeat the call at once.
 func (c *Client) Mute(ctx context.Context, o v1.MuteOrder) (v1.Mute, error) {
-	return fetch[v1.Mute](ctx, c, request{method: http.MethodPost, path: "/api/v1/mutes", payload: o})
+	return post[v1.Mute](ctx, c, "/api/v1/mutes", o, writeTimeout)
 }
 
 // EndMute ends a mute now. The open alerts that it held back are then normally sent; see v1.AtEnd.
@@ -27,11 +27,5 @@ func (c *Client) EndMute(ctx context.Context, id string) (v1.Mute, error) {
 // PreviewMute validates a request as Mute does, and reports which of SCOM's alerts match. It
 // changes nothing.
 func (c *Client) PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePreview, error) {
-	req := request{
-		method:  http.MethodPost,
-		path:    "/api/v1/mutes/preview",
-		payload: o,
-		timeout: remoteTimeout,
-	}
-	return fetch[v1.MutePreview](ctx, c, req)
+	return post[v1.MutePreview](ctx, c, "/api/v1/mutes/preview", o, remoteTimeout)
 }

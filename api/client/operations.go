@@ -24,18 +24,13 @@ func (c *Client) ConfirmVanished(ctx context.Context) (int, error) {
 // Confirm is like ConfirmVanished, but returns the whole response. Both also confirm that the open
 // alerts which were skipped when the cluster was rebuilt from a backup need not be sent.
 func (c *Client) Confirm(ctx context.Context) (v1.Vanished, error) {
-	return fetch[v1.Vanished](ctx, c, request{method: http.MethodPost, path: "/api/v1/reconcile/confirm"})
+	return post[v1.Vanished](ctx, c, "/api/v1/reconcile/confirm", nil, writeTimeout)
 }
 
 // Try makes the leader retry an unreachable server now, and waits up to half a minute for the
 // result.
 func (c *Client) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) {
-	return fetch[v1.Tried](ctx, c, request{
-		method:  http.MethodPost,
-		path:    "/api/v1/try",
-		payload: o,
-		timeout: remoteTimeout,
-	})
+	return post[v1.Tried](ctx, c, "/api/v1/try", o, remoteTimeout)
 }
 
 // LogLevel returns the node's log level.

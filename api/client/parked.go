@@ -28,11 +28,7 @@ func (c *Client) RemoveParked(ctx context.Context, pipeline, key string) error {
 // RetryParked sends a parked entry again, and waits for the destination's response. If the error is
 // nil, the entry is no longer parked.
 func (c *Client) RetryParked(ctx context.Context, pipeline, key string) (v1.ParkedRetried, error) {
-	return fetch[v1.ParkedRetried](ctx, c, request{
-		method:  http.MethodPost,
-		path:    parkedPath(pipeline, key) + "/retry",
-		timeout: resendTimeout,
-	})
+	return post[v1.ParkedRetried](ctx, c, parkedPath(pipeline, key)+"/retry", nil, resendTimeout)
 }
 
 // parkedPath returns the URL path of a parked entry. The slashes in the pipeline's name stay

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"net/http"
 	"net/url"
 
 	v1 "scomconnector/api/v1"
@@ -14,16 +13,11 @@ func (c *Client) Send(ctx context.Context, o v1.SendOrder) (v1.Sent, error) {
 	if o.Destination != "" {
 		path += "?destination=" + url.QueryEscape(o.Destination)
 	}
-	return fetch[v1.Sent](ctx, c, request{method: http.MethodPost, path: path, timeout: remoteTimeout})
+	return post[v1.Sent](ctx, c, path, nil, remoteTimeout)
 }
 
 // SendOpen sends a destination its open alerts again, for a receiver that has lost them. A pager may
 // page for each. The order can narrow the request, or make it a dry run.
 func (c *Client) SendOpen(ctx context.Context, o v1.OpenOrder) (v1.OpenSent, error) {
-	return fetch[v1.OpenSent](ctx, c, request{
-		method:  http.MethodPost,
-		path:    "/api/v1/alerts/send-open",
-		payload: o,
-		timeout: remoteTimeout,
-	})
+	return post[v1.OpenSent](ctx, c, "/api/v1/alerts/send-open", o, remoteTimeout)
 }

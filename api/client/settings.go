@@ -33,12 +33,7 @@ func (c *Client) PublicKeys(ctx context.Context) ([]v1.MemberKey, error) {
 // ProxyPasswords computes new values for the ProxyUrls that contain a SCOM server's account. It
 // changes nothing.
 func (c *Client) ProxyPasswords(ctx context.Context, o v1.ProxyPasswordOrder) ([]v1.ProxyPassword, error) {
-	p, err := fetch[v1.ProxyPasswords](ctx, c, request{
-		method:  http.MethodPost,
-		path:    "/api/v1/config/proxy-passwords",
-		payload: o,
-		timeout: remoteTimeout,
-	})
+	p, err := post[v1.ProxyPasswords](ctx, c, "/api/v1/config/proxy-passwords", o, remoteTimeout)
 	return p.Proxies, err
 }
 
