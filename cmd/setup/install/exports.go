@@ -141,10 +141,7 @@ func (f *FirstNode) writeEncrypted(
 // nodes accept.
 func CollectJoinFile(m cluster.Member, s joinfile.Source) (f *joinfile.File, omissions []string, err error) {
 	if m.Role == cluster.Witness {
-		s.Overrides[scaffold.OperatorTokenFile], err = scaffold.NewToken(nil)
-		if err != nil {
-			return nil, nil, err
-		}
+		s.Overrides[scaffold.OperatorTokenFile] = scaffold.NewToken()
 	}
 	return joinfile.Collect(s)
 }

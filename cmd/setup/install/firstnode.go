@@ -244,11 +244,7 @@ func (f *FirstNode) ensureToken(path string) error {
 	if path == "" || exists(path) {
 		return nil
 	}
-	token, err := scaffold.NewToken(nil)
-	if err != nil {
-		return err
-	}
-	return f.write(filepath.Base(path), token)
+	return f.write(filepath.Base(path), scaffold.NewToken())
 }
 
 // issueCertificates creates a CA, issues each node's certificate, and writes the first node's

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"fmt"
-	"io"
 	"os"
 	"runtime"
 
@@ -45,18 +44,9 @@ type outputFile struct {
 // buildFolders returns the folders of all nodes and of the CA, with new tokens and certificates. It
 // validates each node.json, and writes nothing.
 func (p *plan) buildFolders() ([]folder, error) {
-	operatorToken, err := NewToken(p.Random)
-	if err != nil {
-		return nil, err
-	}
-	readToken, err := NewToken(p.Random)
-	if err != nil {
-		return nil, err
-	}
-	callbackToken, err := NewToken(p.Random)
-	if err != nil {
-		return nil, err
-	}
+	operatorToken := NewToken()
+	readToken := NewToken()
+	callbackToken := NewToken()
 	certs, authority, err := p.issueCertificates()
 	if err != nil {
 		return nil, err
@@ -71,9 +61,7 @@ func (p *plan) buildFolders() ([]folder, error) {
 		}
 		nodeToken := operatorToken
 		if m.Role == cluster.Witness {
-			if nodeToken, err = NewToken(p.Random); err != nil {
-				return nil, err
-			}
+			nodeToken = NewToken()
 		}
 
 		files := []outputFile{
@@ -112,14 +100,9 @@ func (p *plan) nodeText(m *machine) ([]byte, error) {
 // tokenBytes is the number of random bytes in a token, enough that it cannot be guessed.
 const tokenBytes = 32
 
-// NewToken returns the content of a new token file. If random is nil, it uses crypto/rand.
-func NewToken(random io.Reader) ([]byte, error) {
-	if random == nil {
-		random = rand.Reader
-	}
+// NewToken returns the content of a new token file.
+func NewToken() []byte {
 	raw := make([]byte, tokenBytes)
-	if _, err := io.ReadFull(random, raw); err != nil {
-		return nil, fmt.Errorf("make a token: %w", err)
-	}
-	return []byte(base64.RawURLEncoding.EncodeToString(raw) + "\n"), nil
+	rand.Read(raw) // never fails
+	return []byte(base64.RawURLEncoding.EncodeToString(raw) + "\n")
 }

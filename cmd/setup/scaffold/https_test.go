@@ -15,7 +15,7 @@ func TestEveryNodeGetsHTTPSAndThreeTokens(t *testing.T) {
 	one := three()
 	one.Secondary, one.Witness = "", ""
 	for last, o := range map[string]Options{"primary": one, "witness": three()} {
-		o.Random, o.Out = nil, t.TempDir()
+		o.Out = t.TempDir()
 		var out bytes.Buffer
 		if err := Init(o, nil, &out); err != nil {
 			t.Fatal(err)

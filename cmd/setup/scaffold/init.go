@@ -47,8 +47,6 @@ type Options struct {
 	GOOS string
 	// Packaged is set if a Linux package installed the program and its service.
 	Packaged bool
-	// Random is the source of the tokens. The default is crypto/rand.
-	Random io.Reader
 	// Now is the time at which the certificates are issued. The default is the current time.
 	Now time.Time
 }

@@ -40,16 +40,11 @@ func golden(t *testing.T, name, got string) {
 	}
 }
 
-// zeros is a generator whose token can be in a golden file.
-type zeros struct{}
-
-func (zeros) Read(p []byte) (int, error) { clear(p); return len(p), nil }
-
 func three() Options {
 	return Options{
 		Primary: "scomc1.contoso.com", Secondary: "scomc2.contoso.com", Witness: "scom1.contoso.com",
 		Scom: []string{"scom1.contoso.com", "scom2.contoso.com:8443"}, ScomUser: `CONTOSO\svc-scom`,
-		Lam: []string{"https://moog1/events/scom_lam", "https://moog2/events/scom_lam"}, Random: zeros{},
+		Lam: []string{"https://moog1/events/scom_lam", "https://moog2/events/scom_lam"},
 	}
 }
 
@@ -61,13 +56,13 @@ func TestInitWritesTheGoldenFolders(t *testing.T) {
 	pair.Witness = ""
 	etcd := pair
 	etcd.Etcd = []string{"https://etcd1.contoso.com:2379", "https://etcd2.contoso.com:2379", "https://etcd3.contoso.com:2379"}
-	one := Options{Primary: "10.0.0.7", Scom: []string{"scom"}, Lam: []string{"http://moog:8888/"}, Random: zeros{}}
-	trial := Options{Primary: "127.0.0.1", Secondary: "127.0.0.1", Witness: "127.0.0.1", Scom: []string{"s"}, Lam: []string{"https://l/"}, Random: zeros{}}
-	six := Options{Primary: "fe80::1", Scom: []string{"s"}, Lam: []string{"https://l/"}, Random: zeros{}}
-	imported := Options{Primary: "a", Import: original, Random: zeros{}}
+	one := Options{Primary: "10.0.0.7", Scom: []string{"scom"}, Lam: []string{"http://moog:8888/"}}
+	trial := Options{Primary: "127.0.0.1", Secondary: "127.0.0.1", Witness: "127.0.0.1", Scom: []string{"s"}, Lam: []string{"https://l/"}}
+	six := Options{Primary: "fe80::1", Scom: []string{"s"}, Lam: []string{"https://l/"}}
+	imported := Options{Primary: "a", Import: original}
 	more := Options{
 		Primary: "a", Import: original, Scom: []string{"Contoso-SCOM01", "scom2"}, Lam: []string{"https://moog.example.com/events/scom_lam_contoso", "https://new/"},
-		Answers: map[string]string{"ScomServers[0].Password": "env:SCOM"}, Random: zeros{},
+		Answers: map[string]string{"ScomServers[0].Password": "env:SCOM"},
 	}
 	made := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	for name, o := range map[string]Options{"three": three(), "pair": pair, "etcd": etcd, "one": one, "trial": trial, "ipv6": six, "imported": imported, "imported-and-more": more} {
@@ -251,7 +246,7 @@ func TestInitAsksOnATerminalForWhatIsMissing(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "made")
 	answers := strings.Join([]string{"", "scomc1", "scomc2", "", "scom1, scom2", `CONTOSO\svc`, "moogsoft", "moog", "https://moog/", dir, "", "n"}, "\n") + "\n"
 	var out bytes.Buffer
-	if err := Init(Options{Random: zeros{}}, strings.NewReader(answers), &out); err != nil {
+	if err := Init(Options{}, strings.NewReader(answers), &out); err != nil {
 		t.Fatal(err)
 	}
 	c, _ := settings.ParseCluster(settings.ClusterFileName, []byte(read(t, dir, "primary", settings.ClusterFileName)), settings.Options{})
@@ -383,16 +378,10 @@ func TestInitTakesBackWhatItMade(t *testing.T) {
 }
 
 func TestTokensDiffer(t *testing.T) {
-	a, err := NewToken(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	b, _ := NewToken(nil)
+	a := NewToken()
+	b := NewToken()
 	if bytes.Equal(a, b) || len(a) != 44 {
 		t.Errorf("got %q and %q", a, b)
-	}
-	if _, err := NewToken(strings.NewReader("short")); err == nil {
-		t.Error("a generator that ends makes a token")
 	}
 }
 
