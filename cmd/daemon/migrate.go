@@ -33,18 +33,27 @@ type Migration struct {
 	Progress func(done, of int)
 }
 
-// MigrationSummary describes the state that a Migration moves.
+// MigrationSummary describes the state that a Migration moves. It is the output of migrate --json.
 type MigrationSummary struct {
-	From, To string // source and target, for display
-	// Token and Leader describe the last term. Epoch is the epoch of the next term.
-	Token     state.Token
-	Leader    string
-	Epoch     state.Epoch
-	Pipelines []state.PipelineInfo
-	// Outbox counts the pending close requests, and ParkedRequests counts those that SCOM rejected.
-	Outbox, ParkedRequests int
-	SettingsVersion        uint64   // the version in use, or 0
-	Warnings               []string // reasons why this may not be the newest state
+	From string `json:"from"` // the source, for display
+	To   string `json:"to"`   // the target, for display
+	// Leader and EpochBefore describe the last term. Epoch is the epoch of the next term.
+	Leader          string             `json:"leader"`
+	EpochBefore     uint64             `json:"epochBefore"`
+	Epoch           uint64             `json:"epoch"`
+	Pipelines       []MigratedPipeline `json:"pipelines"`
+	Outbox          int                `json:"outbox"`             // pending close requests
+	ParkedRequests  int                `json:"parkedRequests"`     // close requests that SCOM rejected
+	SettingsVersion uint64             `json:"settings"`           // the version in use, or 0
+	Warnings        []string           `json:"warnings,omitempty"` // reasons why this may not be the newest state
+}
+
+// MigratedPipeline is one pipeline of a MigrationSummary.
+type MigratedPipeline struct {
+	Name       string `json:"name"`
+	Cursor     string `json:"cursor"`
+	Remembered int    `json:"remembered"`
+	Parked     int    `json:"parked"`
 }
 
 // memberProbeTimeout bounds the check for running nodes.
@@ -122,13 +131,12 @@ func (m Migration) toEtcd(ctx context.Context) (summary MigrationSummary, err er
 
 	etcd := m.etcdConfig()
 	err = raftnode.Export(raftConfig(m.Node, m.Version), m.Log, func(exported cluster.ExportedState) error {
-		summary = m.summarize(exported.State, exported.Epoch, exported.Warnings)
-		summary.From = m.Node.DataDir
-		summary.To = "etcd, under " + etcd.Prefix
+		summary = summarize(exported, m.Node.DataDir, "etcd, under "+etcd.Prefix)
 		if err := m.Confirm(summary); err != nil {
 			return err
 		}
-		return etcdnode.Import(ctx, etcd, m.Log, exported.State, summary.Epoch, m.Progress)
+		epoch := state.Epoch{Number: summary.Epoch, Node: m.Node.NodeID}
+		return etcdnode.Import(ctx, etcd, m.Log, exported.State, epoch, m.Progress)
 	})
 	return summary, err
 }
@@ -140,13 +148,12 @@ func (m Migration) toRaft(ctx context.Context) (MigrationSummary, error) {
 		return MigrationSummary{}, err
 	}
 
-	summary := m.summarize(exported.State, exported.Epoch, exported.Warnings)
-	summary.From = "etcd, under " + etcd.Prefix
-	summary.To = m.Node.DataDir
+	summary := summarize(exported, "etcd, under "+etcd.Prefix, m.Node.DataDir)
 	if err := m.Confirm(summary); err != nil {
 		return MigrationSummary{}, err
 	}
-	return summary, raftnode.Import(raftConfig(m.Node, m.Version), m.Log, exported.State, summary.Epoch)
+	epoch := state.Epoch{Number: summary.Epoch, Node: m.Node.NodeID}
+	return summary, raftnode.Import(raftConfig(m.Node, m.Version), m.Log, exported.State, epoch)
 }
 
 // etcdConfig returns the etcd configuration without the witness, which etcd makes unnecessary.
@@ -158,16 +165,25 @@ func (m Migration) etcdConfig() etcdnode.Config {
 	return cfg
 }
 
-func (m Migration) summarize(st *state.State, epoch state.Epoch, warnings []string) MigrationSummary {
+func summarize(exported cluster.ExportedState, from, to string) MigrationSummary {
+	st := exported.State
+	pipelines := []MigratedPipeline{}
+	for _, p := range st.Pipelines() {
+		pipelines = append(pipelines,
+			MigratedPipeline{Name: p.Name, Cursor: p.Cursor.String(), Remembered: p.Remembered, Parked: p.ParkedNow})
+	}
+
 	waiting, _, _ := st.OutboxInfo()
 	return MigrationSummary{
-		Token:           st.Token(),
+		From:            from,
+		To:              to,
 		Leader:          st.Leader(),
-		Epoch:           state.Epoch{Number: epoch.Number + 1, Node: m.Node.NodeID},
-		Pipelines:       st.Pipelines(),
+		EpochBefore:     st.Token().Epoch.Number,
+		Epoch:           exported.Epoch.Number + 1,
+		Pipelines:       pipelines,
 		Outbox:          waiting,
 		ParkedRequests:  len(st.ParkedRequests()),
 		SettingsVersion: st.ConfigVersionNumber(),
-		Warnings:        warnings,
+		Warnings:        exported.Warnings,
 	}
 }

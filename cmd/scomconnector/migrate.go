@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-
 	"github.com/spf13/cobra"
 
 	v1 "scomconnector/api/v1"
@@ -77,7 +76,7 @@ func migrate(t terminal, n *nodeClient, file, to string, force bool) error {
 	if err != nil {
 		return err
 	}
-	return n.printResult(t, migrationJSON(summary),
+	return n.printResult(t, summary,
 		fmt.Sprintf(
 			"The state is now in %s. The old one is still in %s: never start a node on it.\n"+
 				"Now set Coordination to %s in every node.json, and start the nodes, this one first.",
@@ -106,58 +105,15 @@ func (n *nodeClient) confirmMigration(t terminal, summary daemon.MigrationSummar
 
 func printMigrationSummary(t terminal, summary daemon.MigrationSummary) {
 	fmt.Fprintf(t.out, "from %s: the last leader was %s, in epoch %d\n",
-		summary.From, orNone(v1.Harmless(summary.Leader)), summary.Token.Epoch.Number)
+		summary.From, orNone(v1.Harmless(summary.Leader)), summary.EpochBefore)
 	for _, p := range summary.Pipelines {
 		fmt.Fprintf(t.out, "  pipeline %s: delivered up to %s; %d alerts remembered, %d parked\n",
-			v1.Harmless(p.Name), p.Cursor, p.Remembered, p.ParkedNow)
+			v1.Harmless(p.Name), p.Cursor, p.Remembered, p.Parked)
 	}
 	fmt.Fprintf(t.out, "  close requests: %d waiting, %d parked\n", summary.Outbox, summary.ParkedRequests)
 	fmt.Fprintf(t.out, "  settings: version %d\n", summary.SettingsVersion)
-	fmt.Fprintf(t.out, "to %s, in epoch %d\n", summary.To, summary.Epoch.Number)
+	fmt.Fprintf(t.out, "to %s, in epoch %d\n", summary.To, summary.Epoch)
 	for _, warning := range summary.Warnings {
 		fmt.Fprintf(t.out, "  - warning: %s\n", v1.Harmless(warning))
-	}
-}
-
-// migratedPipeline is one pipeline in the output of migrate --json.
-type migratedPipeline struct {
-	Name       string `json:"name"`
-	Cursor     string `json:"cursor"`
-	Remembered int    `json:"remembered"`
-	Parked     int    `json:"parked"`
-}
-
-func migrationJSON(summary daemon.MigrationSummary) any {
-	pipelines := []migratedPipeline{}
-	for _, p := range summary.Pipelines {
-		pipelines = append(pipelines, migratedPipeline{
-			Name:       p.Name,
-			Cursor:     p.Cursor.String(),
-			Remembered: p.Remembered,
-			Parked:     p.ParkedNow,
-		})
-	}
-	return struct {
-		From           string             `json:"from"`
-		To             string             `json:"to"`
-		Leader         string             `json:"leader"`
-		EpochBefore    uint64             `json:"epochBefore"`
-		Epoch          uint64             `json:"epoch"`
-		Pipelines      []migratedPipeline `json:"pipelines"`
-		Outbox         int                `json:"outbox"`
-		ParkedRequests int                `json:"parkedRequests"`
-		Settings       uint64             `json:"settings"`
-		Warnings       []string           `json:"warnings,omitempty"`
-	}{
-		From:           summary.From,
-		To:             summary.To,
-		Leader:         summary.Leader,
-		EpochBefore:    summary.Token.Epoch.Number,
-		Epoch:          summary.Epoch.Number,
-		Pipelines:      pipelines,
-		Outbox:         summary.Outbox,
-		ParkedRequests: summary.ParkedRequests,
-		Settings:       summary.SettingsVersion,
-		Warnings:       summary.Warnings,
 	}
 }
