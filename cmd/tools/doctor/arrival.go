@@ -62,11 +62,7 @@ func (p *reportPart) openGraze(ctx context.Context) *arrivalChecker {
 }
 
 func evaluateGraze(prefix string, err error) finding {
-	f := finding{
-		result:   ResultFail,
-		observed: prefix + err.Error(),
-		remedy:   "run it again, with the --moogsoft flags corrected if the message names one",
-	}
+	f := failed(prefix+err.Error(), "run it again, with the --moogsoft flags corrected if the message names one")
 	if grazeErr, is := errors.AsType[*graze.Error](err); is {
 		f.remedy = grazeErr.Remedy
 	}
@@ -124,11 +120,7 @@ func (p *reportPart) checkArrival(ctx context.Context, lam *publisher.Destinatio
 		alert.PublishOptions{}))
 	switch {
 	case cleared.result != ResultOK && stored != nil:
-		p.add("clear", finding{
-			result:   ResultFail,
-			observed: cleared.observed,
-			remedy:   fmt.Sprintf("close alert %d in Moogsoft by hand", stored.ID),
-		})
+		p.add("clear", failed(cleared.observed, fmt.Sprintf("close alert %d in Moogsoft by hand", stored.ID)))
 	case cleared.result != ResultOK:
 		p.add("clear", notTried("the LAM did not accept it: if Moogsoft shows an alert with %s, close it by hand", marker))
 	case stored == nil || ctx.Err() != nil:
@@ -155,12 +147,9 @@ func (p *reportPart) readBack(
 	case err != nil:
 		p.add(partGraze, evaluateGraze("it is unknown whether the event arrived: ", err))
 	case !arrived:
-		p.add("arrival", finding{
-			result: ResultFail,
-			observed: "the LAM accepted the event and dropped it: Moogsoft has no alert of it after " +
-				human.Duration(checker.timeout),
-			remedy: "read the LAM's log, and " + lamMappingRemedy + "; if Moogsoft is only slow, raise --moogsoft-wait",
-		})
+		p.add("arrival", failed("the LAM accepted the event and dropped it: Moogsoft has no alert of it after "+
+			human.Duration(checker.timeout),
+			"read the LAM's log, and "+lamMappingRemedy+"; if Moogsoft is only slow, raise --moogsoft-wait"))
 	default:
 		p.addTimed("arrival", passed("Moogsoft has the event as alert %d", found[0].ID), start)
 		for _, f := range evaluateFields(marker, sent, found[0].Fields, checker.graze.Redact) {
@@ -180,12 +169,9 @@ func (a *arrivalChecker) awaitClear(ctx context.Context, id int64) finding {
 	case err != nil:
 		return evaluateGraze(fmt.Sprintf("it is unknown whether alert %d was cleared: ", id), err)
 	case !cleared:
-		return finding{
-			result: ResultFail,
-			observed: fmt.Sprintf(
-				"severity 0 does not clear alert %d, so alerts that SCOM closes would stay open in Moogsoft", id),
-			remedy: "close that alert by hand, and " + lamMappingRemedy,
-		}
+		return failed(
+			fmt.Sprintf("severity 0 does not clear alert %d, so alerts that SCOM closes would stay open in Moogsoft", id),
+			"close that alert by hand, and "+lamMappingRemedy)
 	}
 	return passed("alert %d is cleared", id)
 }

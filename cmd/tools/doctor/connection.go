@@ -55,11 +55,8 @@ func (p *reportPart) checkConnection(ctx context.Context, r route) bool {
 	defer conn.Close()
 
 	if r.target.Scheme != "https" {
-		p.add("tls", finding{
-			result:   ResultWarning,
-			observed: "the address begins with http://, so " + r.plainHTTPRisk,
-			remedy:   p.schemeRemedy(r.target, "https"),
-		})
+		p.add("tls", warned("the address begins with http://, so "+r.plainHTTPRisk,
+			p.schemeRemedy(r.target, "https")))
 		return true
 	}
 	if r.proxy != nil {
@@ -153,23 +150,12 @@ func (p *reportPart) evaluateProxyError(r route, err error) finding {
 	proxyErr, isRejected := errors.AsType[*netfault.ProxyError](err)
 	switch _, paused := errors.AsType[*lockout.PausedError](err); {
 	case isRejected && proxyErr.Kind != netfault.ProxyLogin:
-		return finding{
-			result:   ResultFail,
-			observed: "for " + netfault.HostPort(r.target) + ", " + err.Error(),
-			remedy:   causeAt(p.kind, proxyErr.Kind).Remedy(),
-		}
+		return failed("for "+netfault.HostPort(r.target)+", "+err.Error(),
+			causeAt(p.kind, proxyErr.Kind).Remedy())
 	case isRejected, paused:
-		return finding{
-			result:   ResultFail,
-			observed: err.Error(),
-			remedy:   "check the proxy's user and password in the settings",
-		}
+		return failed(err.Error(), "check the proxy's user and password in the settings")
 	}
-	return finding{
-		result:   ResultFail,
-		observed: "the server does not respond like a proxy: " + err.Error(),
-		remedy:   "check the proxy's address",
-	}
+	return failed("the server does not respond like a proxy: "+err.Error(), "check the proxy's address")
 }
 
 // checkHandshake performs the TLS handshake on conn, and reports whether the check did not fail.

@@ -50,17 +50,10 @@ func (p *reportPart) probeLegacyTLS(ctx context.Context, r route) finding {
 func evaluateTLSChoice(version, suite uint16) finding {
 	switch name := tls.CipherSuiteName(suite); {
 	case version < tls.VersionTLS12:
-		return finding{
-			result:   ResultFail,
-			observed: "it does not support TLS 1.2 or later, only " + tls.VersionName(version),
-			remedy:   alert.CauseTLSVersion.Remedy(),
-		}
+		return failed("it does not support TLS 1.2 or later, only "+tls.VersionName(version),
+			alert.CauseTLSVersion.Remedy())
 	case strings.HasPrefix(name, "TLS_RSA_"):
-		return finding{
-			result:   ResultFail,
-			observed: "it accepts none of our TLS cipher suites; it chooses " + name,
-			remedy:   alert.CauseTLSCipher.Remedy(),
-		}
+		return failed("it accepts none of our TLS cipher suites; it chooses "+name, alert.CauseTLSCipher.Remedy())
 	}
 	return finding{}
 }

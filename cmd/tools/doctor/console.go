@@ -116,7 +116,7 @@ func (p *reportPart) checkConsoleConnection(
 ) bool {
 	target, err := url.Parse(client.Status()[consoleIndex].URL)
 	if err != nil {
-		p.add("name", finding{result: ResultFail, observed: err.Error(), remedy: "correct the address"})
+		p.add("name", failed(err.Error(), "correct the address"))
 		return false
 	}
 	if target.Scheme == "sdk" {
@@ -134,7 +134,7 @@ func (p *reportPart) checkConsoleConnection(
 	if console.ProxyURL != "" {
 		r.proxy, err = url.Parse(console.ProxyURL)
 		if err != nil {
-			p.add("proxy", finding{result: ResultFail, observed: "its address is not a URL", remedy: "correct ProxyUrl"})
+			p.add("proxy", failed("its address is not a URL", "correct ProxyUrl"))
 			return false
 		}
 	}
@@ -206,7 +206,7 @@ func roleSuffix(f scom.Features) string {
 func evaluateLogOn(err error) finding {
 	fault, isFault := alert.FaultOf(err)
 	if !isFault {
-		return finding{result: ResultFail, observed: err.Error(), remedy: "try again"}
+		return failed(err.Error(), "try again")
 	}
 	// Use Summary, which omits the time of a node's next attempt. That time does not matter here.
 	if rejection, isRejected := errors.AsType[*scom.RejectedError](err); isRejected {
@@ -215,13 +215,13 @@ func evaluateLogOn(err error) finding {
 			remedy += ". During an installation, run init --install again instead of secret set. " +
 				"Do not retry before you have corrected something, because more failures lock the account"
 		}
-		return finding{result: ResultFail, observed: rejection.Summary(), remedy: remedy}
+		return failed(rejection.Summary(), remedy)
 	}
 	// Report only the reason, because the step's name already mentions the logon.
 	if logOn, is := errors.AsType[auth.LogOnError](fault.Err); is {
-		return finding{result: ResultFail, observed: logOn.Reason.Error(), remedy: health.ConsoleRemedy(fault.Cause)}
+		return failed(logOn.Reason.Error(), health.ConsoleRemedy(fault.Cause))
 	}
-	return finding{result: ResultFail, observed: fault.Err.Error(), remedy: health.ConsoleRemedy(fault.Cause)}
+	return failed(fault.Err.Error(), health.ConsoleRemedy(fault.Cause))
 }
 
 // checkQueries runs the checks of a console that need a logon.
@@ -255,11 +255,8 @@ func (p *reportPart) checkQueries(ctx context.Context, client *scom.Client, cons
 		time.Second+response.Duration, response.ServerDate != 0))
 	f := evaluatePoll(recent)
 	if since := client.Status()[consoleIndex].NoAlertsSince; f.result == ResultOK && !since.IsZero() {
-		f = finding{
-			result:   ResultWarning,
-			observed: "SCOM shows this account no alert at all: none is open, and none was changed in the last 24 hours",
-			remedy:   "if SCOM has alerts, the account's role is limited: have an administrator of SCOM add it to an Operator role for all groups",
-		}
+		f = warned("SCOM shows this account no alert at all: none is open, and none was changed in the last 24 hours",
+			"if SCOM has alerts, the account's role is limited: have an administrator of SCOM add it to an Operator role for all groups")
 	}
 	p.addTimed("poll", f, start)
 
@@ -277,9 +274,9 @@ func (p *reportPart) checkQueries(ctx context.Context, client *scom.Client, cons
 func evaluatePollFault(err error) finding {
 	fault, isFault := alert.FaultOf(err)
 	if !isFault {
-		return finding{result: ResultFail, observed: err.Error(), remedy: "try again"}
+		return failed(err.Error(), "try again")
 	}
-	return finding{result: ResultFail, observed: fault.Err.Error(), remedy: health.ConsoleRemedy(fault.Cause)}
+	return failed(fault.Err.Error(), health.ConsoleRemedy(fault.Cause))
 }
 
 // checkLateness reports how late SCOM returns changes. Only a leader that has polled can measure

@@ -80,12 +80,9 @@ func (p *reportPart) checkOpenAlerts(ctx context.Context, client *scom.Client, c
 	open, _, err := queryStats(ctx, client, consoleIndex, alert.Query{Open: true})
 	f := evaluateOpenAlerts(open, recent, err)
 	if err == nil && omitsOpenAlerts(ctx, client, consoleIndex, open, recent) {
-		f = finding{
-			result: ResultFail,
-			observed: fmt.Sprintf(
-				"its list of %d open alerts lacks some that other queries show, so a node would miss alerts", open.open),
-			remedy: alert.CauseUnreadableRows.Remedy(),
-		}
+		f = failed(
+			fmt.Sprintf("its list of %d open alerts lacks some that other queries show, so a node would miss alerts", open.open),
+			alert.CauseUnreadableRows.Remedy())
 	}
 	p.addTimed("open alerts", f, start)
 
@@ -143,43 +140,26 @@ func evaluateOpenAlerts(open, recent alertStats, err error) finding {
 	fault, isFault := alert.FaultOf(err)
 	switch {
 	case isFault && fault.Cause != alert.CauseQueryRejected:
-		return finding{
-			result:   ResultWarning,
-			observed: "they could not be read in one query: " + fault.Err.Error(),
-			remedy:   "a node reads them in parts; check its status after the start",
-		}
+		return warned("they could not be read in one query: "+fault.Err.Error(),
+			"a node reads them in parts; check its status after the start")
 	case err != nil:
 		return evaluateLaterQueryError(err)
 	case open.alertCount()+recent.alertCount() == 0 && open.undecodable+recent.undecodable > 0:
-		return finding{
-			result:   ResultFail,
-			observed: "SCOM returns rows, and none can be read: " + cmp.Or(open.firstError, recent.firstError),
-			remedy:   alert.CauseUnreadableRows.Remedy(),
-		}
+		return failed("SCOM returns rows, and none can be read: "+cmp.Or(open.firstError, recent.firstError),
+			alert.CauseUnreadableRows.Remedy())
 	case open.undecodable > 0:
-		return finding{
-			result:   ResultWarning,
-			observed: fmt.Sprintf("%s; %d rows cannot be parsed: %s", observed, open.undecodable, open.firstError),
-			remedy:   parkedRowsRemedy,
-		}
+		return warned(fmt.Sprintf("%s; %d rows cannot be parsed: %s", observed, open.undecodable, open.firstError),
+			parkedRowsRemedy)
 	case open.newest.LastModified.Time().After(time.Now().Add(time.Hour)):
-		return finding{
-			result:   ResultWarning,
-			observed: fmt.Sprintf("%s; alert %s is dated in the future: %v", observed, open.newest.ID, open.newest.LastModified),
-			remedy:   "check the clocks of SCOM's servers",
-		}
+		return warned(
+			fmt.Sprintf("%s; alert %s is dated in the future: %v", observed, open.newest.ID, open.newest.LastModified),
+			"check the clocks of SCOM's servers")
 	case open.open > 0 && open.noSeverity == open.open:
-		return finding{
-			result:   ResultWarning,
-			observed: observed + "; none has a severity that can be read, so a Filter by severity selects nothing",
-			remedy:   alert.CauseUnreadableRows.Remedy(),
-		}
+		return warned(observed+"; none has a severity that can be read, so a Filter by severity selects nothing",
+			alert.CauseUnreadableRows.Remedy())
 	case open.open > 0 && open.noTimeAdded == open.open:
-		return finding{
-			result:   ResultWarning,
-			observed: observed + "; none shows when it was raised, so HoldSeconds holds nothing",
-			remedy:   alert.CauseUnreadableRows.Remedy(),
-		}
+		return warned(observed+"; none shows when it was raised, so HoldSeconds holds nothing",
+			alert.CauseUnreadableRows.Remedy())
 	}
 	return passed("%s", observed)
 }
@@ -188,11 +168,7 @@ func evaluateOpenAlerts(open, recent alertStats, err error) finding {
 // can use up the time of the whole run, which is only a warning.
 func evaluateLaterQueryError(err error) finding {
 	if _, isFault := alert.FaultOf(err); !isFault && errors.Is(err, context.DeadlineExceeded) {
-		return finding{
-			result:   ResultWarning,
-			observed: "SCOM responds so slowly that doctor has no time left for this check",
-			remedy:   alert.CauseSlow.Remedy(),
-		}
+		return warned("SCOM responds so slowly that doctor has no time left for this check", alert.CauseSlow.Remedy())
 	}
 	return evaluatePollFault(err)
 }
@@ -215,11 +191,8 @@ func checkSearch(ctx context.Context, client *scom.Client, consoleIndex int, ver
 		})
 		switch {
 		case err == nil:
-			return finding{
-				result:   ResultFail,
-				observed: fmt.Sprintf("SCOM shows alert %s, but does not find it by %s", version.ID, search.label),
-				remedy:   alert.CauseNoDateFormat.Remedy(),
-			}
+			return failed(fmt.Sprintf("SCOM shows alert %s, but does not find it by %s", version.ID, search.label),
+				alert.CauseNoDateFormat.Remedy())
 		case !errors.Is(err, errFound):
 			return evaluateLaterQueryError(err)
 		}

@@ -30,11 +30,7 @@ func (run *checkRun) checkClose(ctx context.Context, client *scom.Client, parts 
 func closeAndVerify(ctx context.Context, client *scom.Client, idText string) finding {
 	id, err := alert.ParseID(idText)
 	if err != nil {
-		return finding{
-			result:   ResultFail,
-			observed: err.Error(),
-			remedy:   "give --probe-write an alert's id, as the page or SCOM shows it",
-		}
+		return failed(err.Error(), "give --probe-write an alert's id, as the page or SCOM shows it")
 	}
 
 	result, err := closeWhenReady(ctx, client, id)
@@ -43,21 +39,15 @@ func closeAndVerify(ctx context.Context, client *scom.Client, idText string) fin
 		if f, is := alert.FaultOf(err); is && f.Class == alert.FaultAuth {
 			remedy = alert.CauseMayNotChange.Remedy()
 		}
-		return finding{result: ResultFail, observed: errorText(err), remedy: remedy}
+		return failed(errorText(err), remedy)
 	}
 	if rejection, isRejected := result.Rejections[id]; isRejected {
-		return finding{
-			result:   ResultWarning,
-			observed: "the account may close alerts, but SCOM rejected this close: " + rejection.Text,
-			remedy:   "try another alert: one of a rule, or of a healthy monitor",
-		}
+		return warned("the account may close alerts, but SCOM rejected this close: "+rejection.Text,
+			"try another alert: one of a rule, or of a healthy monitor")
 	}
 	if result.Unattributed != nil {
-		return finding{
-			result:   ResultWarning,
-			observed: "SCOM rejected the close: " + result.Unattributed.Text,
-			remedy:   "try another alert: one of a rule, or of a healthy monitor",
-		}
+		return warned("SCOM rejected the close: "+result.Unattributed.Text,
+			"try another alert: one of a rule, or of a healthy monitor")
 	}
 
 	stillOpen := false
@@ -68,18 +58,12 @@ func closeAndVerify(ctx context.Context, client *scom.Client, idText string) fin
 		return nil
 	})
 	if err != nil {
-		return finding{
-			result:   ResultWarning,
-			observed: "SCOM accepted the close, but the alert could not be read again: " + errorText(err),
-			remedy:   "check in SCOM's console that the alert is closed",
-		}
+		return warned("SCOM accepted the close, but the alert could not be read again: "+errorText(err),
+			"check in SCOM's console that the alert is closed")
 	}
 	if stillOpen {
-		return finding{
-			result:   ResultWarning,
-			observed: "SCOM accepted the close, but still shows the alert open",
-			remedy:   "try another alert: one of a rule, or of a healthy monitor",
-		}
+		return warned("SCOM accepted the close, but still shows the alert open",
+			"try another alert: one of a rule, or of a healthy monitor")
 	}
 	return passed("alert %s is closed", id)
 }

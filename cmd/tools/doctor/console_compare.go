@@ -35,15 +35,12 @@ func evaluateComparison(comparison scom.Comparison, firstName string) finding {
 		observed := fmt.Sprintf(
 			"it seems to belong to another management group than %s, or its account has another scope: neither shows the other's alerts",
 			firstName)
-		return finding{result: ResultFail, observed: observed, remedy: alert.CauseOtherManagementGroup.Remedy()}
+		return failed(observed, alert.CauseOtherManagementGroup.Remedy())
 	case scom.OneEmpty:
 		observed := fmt.Sprintf("it may belong to another management group than %s: only one of the two shows any alert",
 			firstName)
-		return finding{
-			result:   ResultWarning,
-			observed: observed,
-			remedy:   "compare the roles of their accounts; if the groups differ, " + alert.CauseOtherManagementGroup.Remedy(),
-		}
+		return warned(observed,
+			"compare the roles of their accounts; if the groups differ, "+alert.CauseOtherManagementGroup.Remedy())
 	case scom.BothEmpty:
 	}
 	return notTried("neither it nor %s shows an alert by which to compare their management groups", firstName)

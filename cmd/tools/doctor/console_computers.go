@@ -27,11 +27,7 @@ func (p *reportPart) checkComputers(ctx context.Context, client *scom.Client, co
 	names, err := client.ComputersAt(ctx, consoleIndex, "")
 	if err != nil && ctx.Err() != nil {
 		advice := "a node waits up to five minutes, so check that its status has no warning about them after that"
-		p.addTimed("computers", finding{
-			result:   ResultWarning,
-			observed: "SCOM has not listed them in time",
-			remedy:   advice,
-		}, start)
+		p.addTimed("computers", warned("SCOM has not listed them in time", advice), start)
 		return
 	}
 	if err != nil {
@@ -39,11 +35,8 @@ func (p *reportPart) checkComputers(ctx context.Context, client *scom.Client, co
 		if len(groups) > 0 {
 			effect += ", and Groups can miss the alerts about dead servers"
 		}
-		p.addTimed("computers", finding{
-			result:   ResultWarning,
-			observed: fmt.Sprintf("they cannot be read, so %s: %s", effect, errorText(err)),
-			remedy:   reportResponsesRemedy,
-		}, start)
+		p.addTimed("computers", warned(fmt.Sprintf("they cannot be read, so %s: %s", effect, errorText(err)),
+			reportResponsesRemedy), start)
 		return
 	}
 	p.addTimed("computers", passed("SCOM lists %s", human.Count(len(names), "computer", "computers")), start)
@@ -55,7 +48,7 @@ func (p *reportPart) checkComputers(ctx context.Context, client *scom.Client, co
 		if err != nil {
 			observed := fmt.Sprintf("those of %q cannot be read, so the group can miss the alerts about dead servers: %s",
 				group, errorText(err))
-			f = finding{result: ResultWarning, observed: observed, remedy: reportResponsesRemedy}
+			f = warned(observed, reportResponsesRemedy)
 		}
 		p.addTimed("computers", f, start)
 	}
@@ -79,11 +72,8 @@ func (p *reportPart) checkWatchers(ctx context.Context, client *scom.Client, con
 
 	f := passed("the watchers, which report dead servers, have %s", human.Count(len(open), "open alert", "open alerts"))
 	if err != nil {
-		f = finding{
-			result:   ResultWarning,
-			observed: "their alerts cannot be read, so Groups miss the alerts about dead servers: " + errorText(err),
-			remedy:   reportResponsesRemedy,
-		}
+		f = warned("their alerts cannot be read, so Groups miss the alerts about dead servers: "+errorText(err),
+			reportResponsesRemedy)
 	}
 	p.addTimed("watchers", f, start)
 }

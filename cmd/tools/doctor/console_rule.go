@@ -31,17 +31,11 @@ func (p *reportPart) checkRule(ctx context.Context, client *scom.Client, console
 	case err != nil && needed < missing:
 		f = notTried("%s cannot be read, and no Filter or Mapping needs it: %s", observed, errorText(err))
 	case err != nil:
-		f = finding{
-			result:   ResultFail,
-			observed: observed + " cannot be read: " + errorText(err),
-			remedy:   "correct this, use another connection method, or remove the fields from Filter and Mapping",
-		}
+		f = failed(observed+" cannot be read: "+errorText(err),
+			"correct this, use another connection method, or remove the fields from Filter and Mapping")
 	case workflow.RuleName == "" && needed != alert.NeedNothing:
-		f = finding{
-			result:   ResultWarning,
-			observed: "SCOM has no rule or monitor for alert " + ref.ID.String() + ", so its fields are empty",
-			remedy:   "run doctor again when SCOM has a newer alert",
-		}
+		f = warned("SCOM has no rule or monitor for alert "+ref.ID.String()+", so its fields are empty",
+			"run doctor again when SCOM has a newer alert")
 	case p.run.opt.capture != nil: // a bundle leaves the site, and knowledge articles may be confidential
 		f = passed("%s of %d bytes", observed, len(workflow.Knowledge))
 	default:

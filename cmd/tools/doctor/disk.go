@@ -91,24 +91,16 @@ func evaluateFreeSpace(free uint64) finding {
 	observed := fmt.Sprintf("%s free", human.Size(free))
 	switch {
 	case free < criticalFreeBytes:
-		return finding{
-			result:   ResultFail,
-			observed: observed,
-			remedy:   "free space on the file system of DataDir: delivery stops when it is full",
-		}
+		return failed(observed, "free space on the file system of DataDir: delivery stops when it is full")
 	case free < minFreeBytes:
-		return finding{result: ResultWarning, observed: observed, remedy: "free space on the file system of DataDir"}
+		return warned(observed, "free space on the file system of DataDir")
 	}
 	return passed("%s", observed)
 }
 
 // evaluateWriteError explains why a file could not be created, written or synced.
 func evaluateWriteError(err error) finding {
-	f := finding{
-		result:   ResultFail,
-		observed: "nothing can be written: " + err.Error(),
-		remedy:   alert.CauseStoreFailed.Remedy(),
-	}
+	f := failed("nothing can be written: "+err.Error(), alert.CauseStoreFailed.Remedy())
 	switch {
 	case datadir.IsDiskFull(err):
 		f.observed = "nothing can be written: the disk is full"
@@ -123,17 +115,9 @@ func evaluateSync(median, worst time.Duration) finding {
 	observed := fmt.Sprintf("fdatasync takes %v, at worst %v", roundForDisplay(median), roundForDisplay(worst))
 	switch {
 	case median >= criticalSyncTime:
-		return finding{
-			result:   ResultFail,
-			observed: observed,
-			remedy:   "the cluster would treat this disk as failed: put DataDir on a local disk",
-		}
+		return failed(observed, "the cluster would treat this disk as failed: put DataDir on a local disk")
 	case median >= slowSyncTime:
-		return finding{
-			result:   ResultWarning,
-			observed: observed,
-			remedy:   "every batch waits for it: put DataDir on a faster disk",
-		}
+		return warned(observed, "every batch waits for it: put DataDir on a faster disk")
 	}
 	return passed("%s", observed)
 }

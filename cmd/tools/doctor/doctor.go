@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -143,7 +142,7 @@ func Run(ctx context.Context, opt Options) Report {
 		node.name = run.node.NodeID
 		node.reportProgress("status")
 		if notice, retired := run.node.Retired(); retired { // a retired node's passwords may be outdated
-			node.add("status", finding{result: ResultFail, observed: notice.Text, remedy: notice.Remedy})
+			node.add("status", failed(notice.Text, notice.Remedy))
 		} else {
 			run.localNode = run.requestNodeStatus(ctx, node)
 			servers = run.checkAll(ctx, checked)
@@ -240,14 +239,14 @@ func (run *checkRun) settingsPart(checked settings.Report) *reportPart {
 		if run.localNode.responds() && isOwnAddress {
 			continue // the address is in use by this node, which has just responded
 		}
-		p.add("", finding{result: ResultWarning, observed: f.String(), remedy: ""})
+		p.add("", warned(f.String(), ""))
 	}
 	for _, f := range checked.Faults {
 		remedy := "fix it, then run this again; scomconnector check tests only the files"
 		if f.IsAccessDenied() {
 			remedy = sudoRemedy
 		}
-		p.add("", finding{result: ResultFail, observed: f.String(), remedy: remedy})
+		p.add("", failed(f.String(), remedy))
 	}
 	return p
 }
@@ -258,12 +257,8 @@ func (run *checkRun) certificatePart(expiries []settings.CertExpiry) *reportPart
 	p := run.newPart("certificate", "")
 	for _, expiry := range expiries {
 		p.name = expiry.Key
-		f := finding{
-			result: ResultOK,
-			observed: fmt.Sprintf("%s expires on %s (%s)", expiry.Path, expiry.At.Format(time.DateOnly),
-				formatDaysLeft(time.Until(expiry.At))),
-			remedy: "",
-		}
+		f := passed("%s expires on %s (%s)", expiry.Path, expiry.At.Format(time.DateOnly),
+			formatDaysLeft(time.Until(expiry.At)))
 		if expiry.ExpiresSoon {
 			f.result = ResultWarning
 			f.remedy = "see the settings above"

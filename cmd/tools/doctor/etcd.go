@@ -63,17 +63,13 @@ func (run *checkRun) etcdParts(ctx context.Context) (parts []*reportPart, job fu
 func (p *reportPart) checkEtcdConnection(ctx context.Context, address string, loadTLS func() (*tls.Config, error)) bool {
 	target, err := url.Parse(address)
 	if err != nil || target.Host == "" {
-		p.add("name", finding{result: ResultFail, observed: address + " is not an address", remedy: "correct Etcd.Endpoints"})
+		p.add("name", failed(address+" is not an address", "correct Etcd.Endpoints"))
 		p.skip("there is no host name", "tcp", "tls")
 		return false
 	}
 	tlsConfig, err := loadTLS()
 	if err != nil && target.Scheme == "https" {
-		p.add("tls", finding{
-			result:   ResultFail,
-			observed: err.Error(),
-			remedy:   "correct Etcd.CaFile, CertFile and KeyFile in node.json",
-		})
+		p.add("tls", failed(err.Error(), "correct Etcd.CaFile, CertFile and KeyFile in node.json"))
 		p.skip("the files for TLS cannot be used", "name", "tcp")
 		return false
 	}
@@ -162,17 +158,14 @@ func evaluateUser(user string) finding {
 }
 
 func etcdFailure(fault etcdnode.Fault) finding {
-	return finding{result: ResultFail, observed: fault.Text, remedy: fault.Remedy}
+	return failed(fault.Text, fault.Remedy)
 }
 
 func evaluateQuorum(s etcdnode.EndpointReport) finding {
 	switch {
 	case !s.HasLeader:
-		return finding{
-			result:   ResultWarning,
-			observed: "it responds, but etcd has no leader now",
-			remedy:   "run doctor again; if this persists, check the network between the etcd members",
-		}
+		return warned("it responds, but etcd has no leader now",
+			"run doctor again; if this persists, check the network between the etcd members")
 	case s.IsLeader:
 		return passed("etcd has a quorum; this member is its leader")
 	}
@@ -183,23 +176,12 @@ func evaluateDatabase(report etcdnode.EndpointReport) finding {
 	observed := fmt.Sprintf("%s of its quota (%s)", human.Size(max(0, report.SizeBytes)), report.QuotaText())
 	switch {
 	case report.IsFull(): // omit the quota, which older versions of etcd do not report
-		return finding{
-			result:   ResultFail,
-			observed: human.Size(max(0, report.SizeBytes)) + ": it is full, and rejects writes: " + report.Alarm,
-			remedy:   alert.CauseEtcdFull.Remedy(),
-		}
+		return failed(human.Size(max(0, report.SizeBytes))+": it is full, and rejects writes: "+report.Alarm,
+			alert.CauseEtcdFull.Remedy())
 	case report.Alarm != "":
-		return finding{
-			result:   ResultWarning,
-			observed: observed + "; alarm: " + report.Alarm,
-			remedy:   "run etcdctl alarm list, and fix what it names",
-		}
+		return warned(observed+"; alarm: "+report.Alarm, "run etcdctl alarm list, and fix what it names")
 	case report.IsLarge():
-		return finding{
-			result:   ResultWarning,
-			observed: observed + "; at its quota it rejects all writes",
-			remedy:   "compact and defragment it",
-		}
+		return warned(observed+"; at its quota it rejects all writes", "compact and defragment it")
 	}
 	return passed("%s", observed)
 }
@@ -209,11 +191,9 @@ func evaluateEtcdMembers(keys etcdnode.KeysReport) finding {
 	case keys.EtcdMemberCount == 0:
 		return notTried("etcd does not report it")
 	case keys.HasTooFewMembers():
-		return finding{
-			result:   ResultWarning,
-			observed: fmt.Sprintf("%d: etcd stops when one machine is lost, and this cluster with it", keys.EtcdMemberCount),
-			remedy:   "run three etcd members",
-		}
+		return warned(
+			fmt.Sprintf("%d: etcd stops when one machine is lost, and this cluster with it", keys.EtcdMemberCount),
+			"run three etcd members")
 	}
 	return passed("%d", keys.EtcdMemberCount)
 }
@@ -223,11 +203,8 @@ func evaluateCompaction(c etcdnode.Compaction) finding {
 	case etcdnode.CompactionObserved:
 		return passed("old revisions have been compacted; etcd does not report how often")
 	case etcdnode.CompactionMissing:
-		return finding{
-			result:   ResultWarning,
-			observed: "the database is large and has never been compacted: it grows until etcd rejects writes",
-			remedy:   "turn on auto-compaction: --auto-compaction-mode=periodic --auto-compaction-retention=1h; if it is on, shorten its retention period",
-		}
+		return warned("the database is large and has never been compacted: it grows until etcd rejects writes",
+			"turn on auto-compaction: --auto-compaction-mode=periodic --auto-compaction-retention=1h; if it is on, shorten its retention period")
 	}
 	return notTried("no revision has been compacted yet, which is normal during the first retention period; etcd does not report the setting")
 }
@@ -237,11 +214,8 @@ func evaluateLease(keys etcdnode.KeysReport) finding {
 	case keys.Leader != "":
 		return passed("%s is the leader; its lease expires in %v unless it is renewed", keys.Leader, keys.LeaseRemaining)
 	case keys.Exist:
-		return finding{
-			result:   ResultWarning,
-			observed: "no node holds the lease, so there is no leader",
-			remedy:   "start the nodes; the status page of a running node says why it is not the leader",
-		}
+		return warned("no node holds the lease, so there is no leader",
+			"start the nodes; the status page of a running node says why it is not the leader")
 	}
 	return notTried("no node has run on this etcd yet")
 }

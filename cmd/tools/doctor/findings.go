@@ -20,28 +20,29 @@ type finding struct {
 }
 
 func passed(format string, args ...any) finding {
-	return finding{result: ResultOK, observed: fmt.Sprintf(format, args...), remedy: ""}
+	return finding{result: ResultOK, observed: fmt.Sprintf(format, args...)}
+}
+
+func warned(observed, remedy string) finding {
+	return finding{result: ResultWarning, observed: observed, remedy: remedy}
+}
+
+func failed(observed, remedy string) finding {
+	return finding{result: ResultFail, observed: observed, remedy: remedy}
 }
 
 func notTried(format string, args ...any) finding {
-	return finding{result: ResultNotTried, observed: fmt.Sprintf(format, args...), remedy: ""}
+	return finding{result: ResultNotTried, observed: fmt.Sprintf(format, args...)}
 }
 
 // evaluateRole explains what the account may do in the role that SCOM reports for it.
 func evaluateRole(role string) finding {
 	switch normalised := strings.NewReplacer("-", "", " ", "").Replace(strings.ToLower(role)); {
 	case role == "":
-		return finding{
-			result:   ResultNotTried,
-			observed: "SCOM does not report the account's role; reading is tested below, closing only with --probe-write ID",
-			remedy:   "",
-		}
+		return notTried("SCOM does not report the account's role; reading is tested below, closing only with --probe-write ID")
 	case strings.Contains(normalised, "readonly"):
-		return finding{
-			result:   ResultWarning,
-			observed: "role " + role + ": it may read alerts, but not close them",
-			remedy:   "for close requests give the account the role Operator",
-		}
+		return warned("role "+role+": it may read alerts, but not close them",
+			"for close requests give the account the role Operator")
 	case !slices.Contains([]string{"operator", "advancedoperator", "author", "administrator"}, normalised):
 		return passed("role %s; reading is tested below, closing only with --probe-write ID", role)
 	}
@@ -91,11 +92,8 @@ const (
 // the precision of the measurement.
 func evaluateClock(ahead, uncertainty time.Duration, hasDate bool) finding {
 	if !hasDate {
-		return finding{
-			result:   ResultWarning,
-			observed: "the responses have no Date header",
-			remedy:   "cursors need SCOM's clock: find the proxy that removes the header",
-		}
+		return warned("the responses have no Date header",
+			"cursors need SCOM's clock: find the proxy that removes the header")
 	}
 
 	skew := ahead
@@ -110,18 +108,12 @@ func evaluateClock(ahead, uncertainty time.Duration, hasDate bool) finding {
 	case skew <= maxClockSkew+uncertainty:
 		return passed("in sync with this machine's, to within %v", max(uncertainty, skew).Round(time.Second))
 	case skew <= maxKerberosSkew:
-		return finding{
-			result:   ResultWarning,
-			observed: observed,
-			remedy:   "synchronise both with the same time server; nothing is lost, but times on the pages and in the log differ from SCOM's",
-		}
+		return warned(observed,
+			"synchronise both with the same time server; nothing is lost, but times on the pages and in the log differ from SCOM's")
 	}
-	return finding{
-		result:   ResultWarning,
-		observed: observed,
-		remedy: "synchronise both with the same time server: beyond 5 minutes Kerberos authentication fails, " +
-			"certificates may seem invalid, and a destination may treat alerts as old; nothing is lost",
-	}
+	return warned(observed,
+		"synchronise both with the same time server: beyond 5 minutes Kerberos authentication fails, "+
+			"certificates may seem invalid, and a destination may treat alerts as old; nothing is lost")
 }
 
 const parkedRowsRemedy = "such rows are parked and shown on the Destinations page"
@@ -130,11 +122,8 @@ func evaluatePoll(stats alertStats) finding {
 	observed := fmt.Sprintf("%d alerts changed in the last hour: %d open, %d closed; %d rows in %v",
 		stats.alertCount(), stats.open, stats.closed, stats.rows, stats.duration.Round(time.Millisecond))
 	if stats.undecodable > 0 {
-		return finding{
-			result:   ResultWarning,
-			observed: fmt.Sprintf("%s; %d rows cannot be parsed: %s", observed, stats.undecodable, stats.firstError),
-			remedy:   parkedRowsRemedy,
-		}
+		return warned(fmt.Sprintf("%s; %d rows cannot be parsed: %s", observed, stats.undecodable, stats.firstError),
+			parkedRowsRemedy)
 	}
 	return passed("%s", observed)
 }
@@ -143,11 +132,8 @@ func evaluatePoll(stats alertStats) finding {
 // and SettleSeconds.
 func evaluateLateness(late, overlap, settle time.Duration) finding {
 	if late*2 > overlap+settle {
-		return finding{
-			result:   ResultWarning,
-			observed: fmt.Sprintf("SCOM has shown a change up to %v after its timestamp", late.Round(time.Second)),
-			remedy:   "raise OverlapSeconds; check the load of SCOM's database",
-		}
+		return warned(fmt.Sprintf("SCOM has shown a change up to %v after its timestamp", late.Round(time.Second)),
+			"raise OverlapSeconds; check the load of SCOM's database")
 	}
 	return passed("SCOM has shown every change within %v of its timestamp, under the current leader",
 		late.Round(time.Second))
@@ -159,39 +145,22 @@ func evaluateGet(status int, isHTML bool, location string, hasUser bool) finding
 	const caveat = "; only a POST shows whether it accepts events"
 	switch {
 	case status >= 300 && status < 400:
-		return finding{
-			result:   ResultWarning,
-			observed: fmt.Sprintf("GET is redirected to %s (HTTP %d)%s", location, status, caveat),
-			remedy:   alert.CauseEndpointRedirect.Remedy(),
-		}
+		return warned(fmt.Sprintf("GET is redirected to %s (HTTP %d)%s", location, status, caveat),
+			alert.CauseEndpointRedirect.Remedy())
 	case status == 401 || status == 403:
 		if hasUser {
 			return passed("it requires authentication (HTTP %d), as the settings expect%s", status, caveat)
 		}
-		return finding{
-			result: ResultWarning,
-			observed: fmt.Sprintf("it requires authentication (HTTP %d), but the settings have no credentials%s",
-				status, caveat),
-			remedy: "set Username and Password of the LAM",
-		}
+		return warned(fmt.Sprintf("it requires authentication (HTTP %d), but the settings have no credentials%s",
+			status, caveat),
+			"set Username and Password of the LAM")
 	case status >= 500:
-		return finding{
-			result:   ResultFail,
-			observed: fmt.Sprintf("GET returns HTTP %d", status),
-			remedy:   alert.CauseEndpointServerError.Remedy(),
-		}
+		return failed(fmt.Sprintf("GET returns HTTP %d", status), alert.CauseEndpointServerError.Remedy())
 	case status == 404:
-		return finding{
-			result:   ResultWarning,
-			observed: "GET returns HTTP 404: nothing is at this path" + caveat,
-			remedy:   alert.CauseEndpointPath.Remedy(),
-		}
+		return warned("GET returns HTTP 404: nothing is at this path"+caveat, alert.CauseEndpointPath.Remedy())
 	case isHTML && status < 400:
-		return finding{
-			result:   ResultWarning,
-			observed: fmt.Sprintf("GET returns a web page (HTTP %d), perhaps a logon page%s", status, caveat),
-			remedy:   alert.CauseEndpointPath.Remedy(),
-		}
+		return warned(fmt.Sprintf("GET returns a web page (HTTP %d), perhaps a logon page%s", status, caveat),
+			alert.CauseEndpointPath.Remedy())
 	}
 	return passed("the server responds (GET returns HTTP %d)%s", status, caveat)
 }

@@ -19,11 +19,7 @@ import (
 
 // evaluateLookupError explains why a host name did not resolve.
 func evaluateLookupError(host string, err error) finding {
-	f := finding{
-		result:   ResultFail,
-		observed: host + ": " + err.Error(),
-		remedy:   "check the spelling, and the DNS servers of this machine",
-	}
+	f := failed(host+": "+err.Error(), "check the spelling, and the DNS servers of this machine")
 	if dns, is := errors.AsType[*net.DNSError](err); is {
 		switch {
 		case dns.IsNotFound:
@@ -40,23 +36,12 @@ func evaluateLookupError(host string, err error) finding {
 func evaluateDialError(address string, err error) finding {
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, wsaConnRefused):
-		return finding{
-			result:   ResultFail,
-			observed: address + " refuses the connection",
-			remedy:   "check the port, and that the service is running",
-		}
+		return failed(address+" refuses the connection", "check the port, and that the service is running")
 	case errors.Is(err, context.DeadlineExceeded), isTimeout(err):
-		return finding{
-			result:   ResultFail,
-			observed: address + " does not respond",
-			remedy:   "a firewall may block the connection, or the machine is down: open the port from this machine",
-		}
+		return failed(address+" does not respond",
+			"a firewall may block the connection, or the machine is down: open the port from this machine")
 	}
-	return finding{
-		result:   ResultFail,
-		observed: fmt.Sprintf("%s is unreachable: %v", address, err),
-		remedy:   "check the network route from this machine",
-	}
+	return failed(fmt.Sprintf("%s is unreachable: %v", address, err), "check the network route from this machine")
 }
 
 // wsaConnRefused is Windows' equivalent of ECONNREFUSED.
@@ -94,19 +79,12 @@ func evaluateChain(
 		}
 		return f
 	case unverifiedReason != "":
-		return finding{
-			result:   ResultWarning,
-			observed: observed + "; not verified (" + unverifiedReason + ")",
-			remedy:   "the password can be intercepted: set CaFile, and remove InsecureSkipVerify",
-		}
+		return warned(observed+"; not verified ("+unverifiedReason+")",
+			"the password can be intercepted: set CaFile, and remove InsecureSkipVerify")
 	case expiry.Sub(now) < 0: // a pinned certificate is accepted after it expires
-		return finding{
-			result:   ResultWarning,
-			observed: observed,
-			remedy:   "it is still accepted because MoogPublicKey pins it; renew it when you can",
-		}
+		return warned(observed, "it is still accepted because MoogPublicKey pins it; renew it when you can")
 	case expiry.Sub(now) < cmp.Or(expiryWarningPeriods[serverKind], netfault.ExpiryWarningPeriod):
-		return finding{result: ResultWarning, observed: observed, remedy: "renew it: after that day nothing is delivered"}
+		return warned(observed, "renew it: after that day nothing is delivered")
 	}
 	return passed("%s", observed)
 }
@@ -163,15 +141,12 @@ func formatDaysLeft(d time.Duration) string {
 // evaluateHandshakeError explains a failed TLS handshake with this kind of server.
 func evaluateHandshakeError(serverKind string, err error) finding {
 	if isTimeout(err) || errors.Is(err, context.DeadlineExceeded) {
-		return finding{
-			result:   ResultFail,
-			observed: "the server accepted the connection, but the TLS handshake timed out",
-			remedy:   "check what listens on that port, and any firewall or proxy on the way",
-		}
+		return failed("the server accepted the connection, but the TLS handshake timed out",
+			"check what listens on that port, and any firewall or proxy on the way")
 	}
 
 	kind, text := netfault.Classify(err)
-	f := finding{result: ResultFail, observed: "it " + text, remedy: causeAt(serverKind, kind).Remedy()}
+	f := failed("it "+text, causeAt(serverKind, kind).Remedy())
 	switch kind {
 	case netfault.Untrusted:
 		f.observed = "the certificate is not signed by a CA that this machine trusts"

@@ -31,11 +31,8 @@ func (run *checkRun) destinationParts(ctx context.Context) (parts []*reportPart,
 		p := run.newPart("lam", "")
 		p.add("", notTried("%s", run.noClusterReason))
 		if run.opt.Moogsoft != nil { // fail, since exit code 0 would suggest that arrival was verified
-			p.add(partGraze, finding{
-				result:   ResultFail,
-				observed: "no event can be posted from here",
-				remedy:   "run this on the Primary or the Secondary, with usable settings",
-			})
+			p.add(partGraze, failed("no event can be posted from here",
+				"run this on the Primary or the Secondary, with usable settings"))
 		}
 		return []*reportPart{p}, nil
 	}
@@ -88,17 +85,13 @@ func (p *reportPart) checkLAM(ctx context.Context, cfg publisher.Config, checker
 	laterSteps := []string{"path", "clock", "event", "size"}
 	target, err := url.Parse(endpoint.URL)
 	if err != nil {
-		p.add("name", finding{result: ResultFail, observed: "the address is not a URL", remedy: "correct MoogUrl"})
+		p.add("name", failed("the address is not a URL", "correct MoogUrl"))
 		p.skip("the connection failed", laterSteps...)
 		return
 	}
 	tlsConfig, err := publisher.TLSConfig(cfg)
 	if err != nil {
-		p.add("tls", finding{
-			result:   ResultFail,
-			observed: err.Error(),
-			remedy:   "correct MoogPublicKey, ClientCertFile or ClientKeyFile",
-		})
+		p.add("tls", failed(err.Error(), "correct MoogPublicKey, ClientCertFile or ClientKeyFile"))
 		p.skip("the connection failed", laterSteps...)
 		return
 	}
@@ -133,7 +126,7 @@ func (p *reportPart) checkLAM(ctx context.Context, cfg publisher.Config, checker
 	}
 	lam, err := publisher.New(cfg, hclog.NewNullLogger(), publisher.NewMetrics(prometheus.NewRegistry(), cfg.Name))
 	if err != nil {
-		p.add("event", finding{result: ResultFail, observed: err.Error(), remedy: "correct the LAM in the settings"})
+		p.add("event", failed(err.Error(), "correct the LAM in the settings"))
 		return
 	}
 	defer lam.Close()
@@ -193,7 +186,7 @@ func (p *reportPart) checkGet(ctx context.Context, r route, secrets redact.Set, 
 
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, r.target.String(), nil)
 	if err != nil {
-		p.add("path", finding{result: ResultFail, observed: err.Error(), remedy: "correct MoogUrl"})
+		p.add("path", failed(err.Error(), "correct MoogUrl"))
 		return
 	}
 	req.Header.Set("User-Agent", "scomconnector doctor")
@@ -201,11 +194,7 @@ func (p *reportPart) checkGet(ctx context.Context, r route, secrets redact.Set, 
 	res, err := netfault.RoundTrip(p.guardedTransport(r, transport), req)
 	if err != nil {
 		summary, remedy := publisher.ExplainError(err)
-		f := finding{
-			result:   ResultFail,
-			observed: "GET got no response: it " + summary,
-			remedy:   cmp.Or(remedy, alert.CauseEndpointServerError.Remedy()),
-		}
+		f := failed("GET got no response: it "+summary, cmp.Or(remedy, alert.CauseEndpointServerError.Remedy()))
 		if netfault.IsProxyLoginRejected(err) {
 			f = p.evaluateProxyError(r, err)
 		}
@@ -225,11 +214,8 @@ func (p *reportPart) checkGet(ctx context.Context, r route, secrets redact.Set, 
 	}
 	f := evaluateGet(res.StatusCode, isHTML, redirect, hasUser)
 	if lacksClientCert.Load() && isHTML && netfault.MayDemandClientCert(res.StatusCode) {
-		f = finding{
-			result:   ResultWarning,
-			observed: fmt.Sprintf("it asks for a TLS client certificate, and then rejects a GET (HTTP %d)", res.StatusCode),
-			remedy:   alert.CauseEndpointMayNeedClientCert.Remedy(),
-		}
+		f = warned(fmt.Sprintf("it asks for a TLS client certificate, and then rejects a GET (HTTP %d)", res.StatusCode),
+			alert.CauseEndpointMayNeedClientCert.Remedy())
 	}
 	p.addTimed("path", f, start)
 
@@ -267,11 +253,8 @@ func evaluateDelivery(delivery alert.Delivery) finding {
 		return passed("it accepted a test event")
 	case alert.EventRejected:
 		rejection := delivery.Rejections[0]
-		return finding{
-			result:   ResultFail,
-			observed: fmt.Sprintf("it rejected a test event (HTTP %d): %s", rejection.Status, rejection.ResponseText),
-			remedy:   "check the token (AuthTokenCode), MoogUrl, and the LAM's log",
-		}
+		return failed(fmt.Sprintf("it rejected a test event (HTTP %d): %s", rejection.Status, rejection.ResponseText),
+			"check the token (AuthTokenCode), MoogUrl, and the LAM's log")
 	}
 
 	if delivery.Err != nil && delivery.Err.RateLimited {
@@ -281,7 +264,7 @@ func evaluateDelivery(delivery alert.Delivery) finding {
 	if delivery.Err != nil && delivery.Err.Cause != "" {
 		remedy = delivery.Err.Cause.Remedy() // the same as on the status page
 	}
-	return finding{result: ResultFail, observed: outageText(delivery), remedy: remedy}
+	return failed(outageText(delivery), remedy)
 }
 
 func outageText(d alert.Delivery) string {
@@ -312,11 +295,7 @@ func evaluateSize(delivery alert.Delivery, requestBytes uint64) finding {
 	} else if delivery.Err != nil {
 		observed += ": " + outageText(delivery)
 	}
-	return finding{
-		result:   ResultWarning,
-		observed: observed,
-		remedy:   alert.CauseEndpointSizeLimit.Remedy() + "; until then batches are halved",
-	}
+	return warned(observed, alert.CauseEndpointSizeLimit.Remedy()+"; until then batches are halved")
 }
 
 func testDescription(node string) string {

@@ -101,22 +101,16 @@ func (run *checkRun) requestNodeStatus(ctx context.Context, p *reportPart) *runn
 	apiErr, isAPIErr := errors.AsType[*client.Error](err)
 	switch {
 	case isAPIErr && apiErr.Code == http.StatusUnauthorized:
-		p.add("status", finding{
-			result:   ResultWarning,
-			observed: base + " requires a token, so the cluster's state was not checked",
-			remedy:   "--token-file FILE gives the content of ReadTokenFile",
-		})
+		p.add("status", warned(base+" requires a token, so the cluster's state was not checked",
+			"--token-file FILE gives the content of ReadTokenFile"))
 		return nil
 	case err != nil:
 		p.add("status", notTried("no node runs here (%v), so the cluster's state was not checked", err))
 		return nil
 	}
 	if status.Node != run.node.NodeID {
-		p.add("status", finding{
-			result:   ResultWarning,
-			observed: fmt.Sprintf("%s is the node %s, not %s", base, status.Node, run.node.NodeID),
-			remedy:   "name this node's own address with --url",
-		})
+		p.add("status", warned(fmt.Sprintf("%s is the node %s, not %s", base, status.Node, run.node.NodeID),
+			"name this node's own address with --url"))
 		return nil
 	}
 	p.add("status", evaluateVerdict(status))
@@ -138,7 +132,7 @@ func evaluateVerdict(s v1.Status) finding {
 func (p *reportPart) checkPeer(ctx context.Context, member cluster.Member) {
 	if local := p.run.localNode; local.responds() && local.status.Member(member.NodeID).Retired != "" {
 		retired := local.status.Member(member.NodeID)
-		p.add("cluster", finding{result: ResultWarning, observed: retired.Fault, remedy: safety.RetiredRemedy(retired)})
+		p.add("cluster", warned(retired.Fault, safety.RetiredRemedy(retired)))
 		return
 	}
 
@@ -185,29 +179,20 @@ func (r *runningNode) evaluateMember(id string) finding {
 		switch {
 		case member.Node != id:
 		case member.Fault != "":
-			return finding{
-				result:   ResultFail,
-				observed: "unreachable: " + member.Fault,
-				remedy:   "follow the advice of the status, and of this member's other checks",
-			}
+			return failed("unreachable: "+member.Fault,
+				"follow the advice of the status, and of this member's other checks")
 		case member.Part == v1.PartWithout:
-			return finding{result: ResultWarning, observed: "reachable, but it cannot use etcd", remedy: "run doctor there"}
+			return warned("reachable, but it cannot use etcd", "run doctor there")
 		case !member.Voter:
-			return finding{
-				result:   ResultWarning,
-				observed: "reachable, but it has no vote yet",
-				remedy:   "wait until it has caught up; if this persists, check its log",
-			}
+			return warned("reachable, but it has no vote yet",
+				"wait until it has caught up; if this persists, check its log")
 		default:
 			return passed("last contact %v ago, version %s",
 				r.status.Time.Sub(member.LastContact).Round(time.Second), member.Version)
 		}
 	}
-	return finding{
-		result:   ResultWarning,
-		observed: "the cluster does not know this member",
-		remedy:   "Members must be the same in every node.json; restart one node after the other, the leader last",
-	}
+	return warned("the cluster does not know this member",
+		"Members must be the same in every node.json; restart one node after the other, the leader last")
 }
 
 // checkPeerTLS checks that this node trusts the member's certificate, without using the nodes'
@@ -221,7 +206,7 @@ func (p *reportPart) checkPeerTLS(ctx context.Context, conn net.Conn, member clu
 	}
 	conf, err := peer.FileTLS(files.CertFile, files.KeyFile, files.CaFile).Client()
 	if err != nil {
-		p.add("tls", finding{result: ResultFail, observed: err.Error(), remedy: "correct ClusterTls in node.json"})
+		p.add("tls", failed(err.Error(), "correct ClusterTls in node.json"))
 		return
 	}
 	p.checkHandshake(ctx, conn, route{target: &url.URL{Scheme: "https", Host: member.NodeID}, tls: conf})
@@ -240,7 +225,7 @@ func (p *reportPart) checkPeerHealth(ctx context.Context, member cluster.Member)
 	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: p.run.node.MemberTLS()}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(member.Url, "/")+"/healthz", nil)
 	if err != nil {
-		p.add("page", finding{result: ResultFail, observed: err.Error(), remedy: "correct its Url in Members"})
+		p.add("page", failed(err.Error(), "correct its Url in Members"))
 		return
 	}
 
@@ -255,19 +240,12 @@ func (p *reportPart) checkPeerHealth(ctx context.Context, member cluster.Member)
 	}
 	res.Body.Close()
 	if res.StatusCode == http.StatusServiceUnavailable {
-		p.add("page", finding{
-			result:   ResultWarning,
-			observed: member.Url + " reports that it is unhealthy",
-			remedy:   "its status page and its log say why",
-		})
+		p.add("page", warned(member.Url+" reports that it is unhealthy", "its status page and its log say why"))
 		return
 	}
 	if res.StatusCode != http.StatusOK {
-		p.add("page", finding{
-			result:   ResultFail,
-			observed: fmt.Sprintf("%s/healthz returns HTTP %d", member.Url, res.StatusCode),
-			remedy:   "check what listens on that port",
-		})
+		p.add("page", failed(fmt.Sprintf("%s/healthz returns HTTP %d", member.Url, res.StatusCode),
+			"check what listens on that port"))
 		return
 	}
 	p.addTimed("page", passed("%s is reachable", member.Url), start)
@@ -276,21 +254,14 @@ func (p *reportPart) checkPeerHealth(ctx context.Context, member cluster.Member)
 // warnOfUnencryptedToken adds a warning if the token would be sent to the URL without encryption.
 func (p *reportPart) warnOfUnencryptedToken(address, token string) {
 	if token != "" && settings.IsUnencrypted(address) {
-		p.add("token", finding{
-			result:   ResultWarning,
-			observed: "with http:// the token is sent unencrypted",
-			remedy:   "turn on HTTPS (docs/https.md)",
-		})
+		p.add("token", warned("with http:// the token is sent unencrypted", "turn on HTTPS (docs/https.md)"))
 	}
 }
 
 func evaluatePageError(address string, err error) finding {
 	if _, is := errors.AsType[x509.UnknownAuthorityError](err); is {
-		return finding{
-			result:   ResultWarning,
-			observed: address + " is reachable, but has a certificate that this machine does not trust",
-			remedy:   "browsers and senders of close requests must trust it",
-		}
+		return warned(address+" is reachable, but has a certificate that this machine does not trust",
+			"browsers and senders of close requests must trust it")
 	}
 	return evaluateDialError(address, err)
 }

@@ -53,7 +53,7 @@ func (run *checkRun) checkOneDestination(
 ) []*reportPart {
 	if _, err := run.cluster.PublisherConfig(dest); err != nil {
 		unusable := run.newPart("destination", dest.Name)
-		unusable.add("", finding{result: ResultFail, observed: err.Error()})
+		unusable.add("", failed(err.Error(), ""))
 		return []*reportPart{run.settingsPart(checked), unusable}
 	}
 	if dest.SyncsBack() { // the status lists alerts that should be open at the destination

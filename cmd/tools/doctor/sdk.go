@@ -21,7 +21,7 @@ func (p *reportPart) checkSDKConnection(ctx context.Context, server string) bool
 	cfg := p.run.node.SDKConfig(server, hclog.NewNullLogger())
 	found, err := sdk.Find(cfg)
 	if err != nil {
-		f := finding{result: ResultFail, observed: err.Error(), remedy: alert.CauseNoSDK.Remedy()}
+		f := failed(err.Error(), alert.CauseNoSDK.Remedy())
 		if missing, is := errors.AsType[sdk.MissingError](err); is {
 			f.observed = missing.What
 			f.remedy = missing.Remedy
@@ -62,11 +62,8 @@ func (p *reportPart) checkGatewaySDK(ctx context.Context, client *scom.Client, c
 // needed for.
 func evaluateSDKMembers(check rest.SDKCheck, err error) finding {
 	if err != nil {
-		return finding{
-			result:   ResultFail,
-			observed: "they cannot be checked: " + errorText(err),
-			remedy:   "use the scomsdk.exe of this release, with .NET Framework 4.5 or later and all files of the SDK's folder",
-		}
+		return failed("they cannot be checked: "+errorText(err),
+			"use the scomsdk.exe of this release, with .NET Framework 4.5 or later and all files of the SDK's folder")
 	}
 	if len(check.Missing) == 0 {
 		return passed("the SDK has all %d that scomsdk.exe uses", check.Members)
@@ -81,11 +78,8 @@ func evaluateSDKMembers(check rest.SDKCheck, err error) finding {
 		missing = append(missing, fmt.Sprintf("and %d more", more))
 	}
 
-	f := finding{
-		result:   ResultWarning,
-		observed: "the SDK lacks " + strings.Join(missing, "; "),
-		remedy:   "use all files of the SDK of your SCOM's own console; if you already do, report this line with SCOM's version",
-	}
+	f := warned("the SDK lacks "+strings.Join(missing, "; "),
+		"use all files of the SDK of your SCOM's own console; if you already do, report this line with SCOM's version")
 	if slices.ContainsFunc(check.Missing, rest.MissingMember.Essential) {
 		f.result = ResultFail
 	}

@@ -76,18 +76,13 @@ func (r *runningNode) checkSentAlertsVisible(ctx context.Context, cfg settings.S
 	}
 
 	if foundUnmarked {
-		return finding{
-			result:   ResultWarning,
-			observed: "its API shows open alerts, but none with this destination's detail scomconnectorSyncBack, so SCOM cannot follow them",
-			remedy:   "if SyncBack or RoutingKey is new, run doctor again after the next alert; otherwise check that event rules keep the custom details",
-		}
+		return warned(
+			"its API shows open alerts, but none with this destination's detail scomconnectorSyncBack, so SCOM cannot follow them",
+			"if SyncBack or RoutingKey is new, run doctor again after the next alert; otherwise check that event rules keep the custom details")
 	}
-	return finding{
-		result: ResultFail,
-		observed: "its API shows none of the open alerts (" + human.Number(len(status.SampleKeys)) + " tried), such as " +
-			status.SampleKeys[0],
-		remedy: alert.CauseSyncBackFindsNothing.Wording().Action.Fill(wording.Facts{Subject: cfg.Destination}),
-	}
+	return failed("its API shows none of the open alerts ("+human.Number(len(status.SampleKeys))+" tried), such as "+
+		status.SampleKeys[0],
+		alert.CauseSyncBackFindsNothing.Wording().Action.Fill(wording.Facts{Subject: cfg.Destination}))
 }
 
 func evaluateHiddenFields(fields []string, tried bool, err error) finding {
@@ -97,12 +92,9 @@ func evaluateHiddenFields(fields []string, tried bool, err error) finding {
 	case !tried:
 		return notTried("no alert has an incident there")
 	case len(fields) > 0:
-		return finding{
-			result: ResultWarning,
-			observed: "it hides " + human.List(fields,
-				"and") + " from this user, so SCOM may miss ticket numbers and resolved incidents",
-			remedy: "in ServiceNow, let this user read these fields of the table incident",
-		}
+		return warned("it hides "+human.List(fields,
+			"and")+" from this user, so SCOM may miss ticket numbers and resolved incidents",
+			"in ServiceNow, let this user read these fields of the table incident")
 	}
 	return passed("the fields of incidents can be read")
 }
