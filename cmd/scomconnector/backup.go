@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"unicode/utf8"
 
@@ -63,10 +62,8 @@ func backUp(t terminal, nodeFile, path, passphraseFile string, asJSON bool) erro
 	} else if passphrase, err = readChosenPassphrase(t, passphraseFile); err != nil {
 		return err
 	}
-	if err := file.Write(path, passphrase); errors.Is(err, pki.ErrExists) {
-		return hintedError{err: err, hint: "a backup is not overwritten: name another file"}
-	} else if err != nil {
-		return err
+	if err := file.Write(path, passphrase); err != nil {
+		return remedies{pki.ErrExists: "a backup is not overwritten: name another file"}.addTo(err)
 	}
 
 	spoolAuditEntry(t, node, "backup: keys, tokens and settings written to "+path)

@@ -152,23 +152,15 @@ func outFlag(flags *pflag.FlagSet) *string {
 
 // certHint adds a remedy to common errors.
 func certHint(err error) error {
-	switch {
-	case errors.Is(err, pki.ErrExists):
-		return hintedError{err: err, hint: "existing files are not overwritten: name another folder, or move the file away"}
-	case errors.Is(err, pki.ErrNotTrusted):
-		return hintedError{
-			err:  err,
-			hint: "is this the cluster's CA? To change to a new one, first append its cluster-ca.crt to that of every node",
-		}
-	case errors.Is(err, fs.ErrPermission) && runtime.GOOS == "windows": // Windows also reports an open file this way
-		return hintedError{
-			err:  err,
-			hint: "run it as an account that may read and write there, and close other programs that have the file open",
-		}
-	case errors.Is(err, fs.ErrPermission):
-		return hintedError{err: err, hint: "run it as an account that may read and write there"}
+	accessHint := "run it as an account that may read and write there"
+	if runtime.GOOS == "windows" { // Windows also reports an open file as fs.ErrPermission
+		accessHint += ", and close other programs that have the file open"
 	}
-	return err
+	return remedies{
+		pki.ErrExists:     "existing files are not overwritten: name another folder, or move the file away",
+		pki.ErrNotTrusted: "is this the cluster's CA? To change to a new one, first append its cluster-ca.crt to that of every node",
+		fs.ErrPermission:  accessHint,
+	}.addTo(err)
 }
 
 // requireFlags returns a usage error that names the flags without a value. flags alternates between

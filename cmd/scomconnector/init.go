@@ -139,8 +139,5 @@ func withScaffoldHint(err error) error {
 // file exists.
 func writeNewFile(path string, text []byte) error {
 	err := pki.Write(filepath.Dir(path), []pki.File{{Name: filepath.Base(path), Text: text}})
-	if errors.Is(err, pki.ErrExists) {
-		return hintedError{err: err, hint: "existing files are not overwritten: name another file"}
-	}
-	return err
+	return remedies{pki.ErrExists: "existing files are not overwritten: name another file"}.addTo(err)
 }

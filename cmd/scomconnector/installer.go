@@ -52,17 +52,11 @@ func (s *nodeInstaller) checkCanInstall() error {
 	if s.customDir != "" {
 		return nil
 	}
-	switch err := service.CheckCanInstall(); {
-	case errors.Is(err, service.ErrNoManager):
-		return hintedError{err: err, hint: "--dir DIR writes the node's folder without a service"}
-	case errors.Is(err, service.ErrNotAdministrator):
-		return hintedError{
-			err:  err,
-			hint: "run it with sudo, on Windows in an administrator's terminal; --dir DIR writes the node's folder without a service",
-		}
-	default:
-		return err
-	}
+	const dirHint = "--dir DIR writes the node's folder without a service"
+	return remedies{
+		service.ErrNoManager:        dirHint,
+		service.ErrNotAdministrator: "run it with sudo, on Windows in an administrator's terminal; " + dirHint,
+	}.addTo(service.CheckCanInstall())
 }
 
 // selectConnector chooses the folder and the service for the named connector, and sets up the

@@ -84,6 +84,19 @@ type hintedError struct {
 func (h hintedError) Error() string { return h.err.Error() }
 func (h hintedError) Unwrap() error { return h.err }
 
+// remedies maps errors that exclude each other to their hints.
+type remedies map[error]string
+
+// addTo returns err with the hint of the error that it wraps, or else unchanged.
+func (r remedies) addTo(err error) error {
+	for cause, hint := range r {
+		if errors.Is(err, cause) {
+			return hintedError{err: err, hint: hint}
+		}
+	}
+	return err
+}
+
 // errReported makes the process exit with exitFail and print nothing more, because the command has
 // already printed the failure.
 var errReported = errors.New("already reported")

@@ -101,15 +101,11 @@ func addMember(t terminal, nodeFile string, opts members.Options, asJSON bool) e
 		_, err := fmt.Fprint(t.out, r)
 		return err
 	})
-	if errors.Is(err, members.ErrNoCA) {
-		return hintedError{
-			err: err,
-			hint: "add --ca with the " + joinfile.CAFileName +
-				" that init --install or the first members add wrote, or with init's folder nodes/ca; " +
-				"if it is lost, see docs/lost-disk.md",
-		}
-	}
-	return err
+	return remedies{
+		members.ErrNoCA: "add --ca with the " + joinfile.CAFileName +
+			" that init --install or the first members add wrote, or with init's folder nodes/ca; " +
+			"if it is lost, see docs/lost-disk.md",
+	}.addTo(err)
 }
 
 // hasService reports whether the connector's service runs this node.json, or would by default once

@@ -82,13 +82,10 @@ func secretRotate(t terminal, n *nodeClient, _ string) error {
 // is damaged, because an intact file may hold the only key.
 func rotationError(err error) error {
 	err = fmt.Errorf("nothing was changed: %w", err)
-	switch {
-	case errors.Is(err, settings.ErrDamagedKey):
-		return hintedError{err: err, hint: "move the damaged key file away, and repeat this command"}
-	case errors.Is(err, fs.ErrPermission):
-		return hintedError{err: err, hint: "run this command as root or administrator"}
-	}
-	return err
+	return remedies{
+		settings.ErrDamagedKey: "move the damaged key file away, and repeat this command",
+		fs.ErrPermission:       "run this command as root or administrator",
+	}.addTo(err)
 }
 
 // otherKeyHolders returns the public keys of the other members that need secrets. An unknown key is

@@ -10,9 +10,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"golang.org/x/term"
-
 	"github.com/spf13/pflag"
+	"golang.org/x/term"
 
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/joinfile"
@@ -35,17 +34,11 @@ func readJoinFile(t terminal, path, passphraseFile string) (*joinfile.File, erro
 		}
 		return passphrase, err
 	})
-	switch {
-	case errors.Is(err, joinfile.ErrPassphrase):
-		return nil, hintedError{
-			err: err,
-			hint: "nothing was changed. The passphrase was printed when the file was written. " +
-				"One of your own may have got a space or quotation marks from echo, or ? for a letter such as ü from PowerShell",
-		}
-	case errors.Is(err, joinfile.ErrDamaged):
-		return nil, hintedError{err: err, hint: "nothing was changed. Copy the file again, in binary mode"}
-	}
-	return f, err
+	return f, remedies{
+		joinfile.ErrPassphrase: "nothing was changed. The passphrase was printed when the file was written. " +
+			"One of your own may have got a space or quotation marks from echo, or ? for a letter such as ü from PowerShell",
+		joinfile.ErrDamaged: "nothing was changed. Copy the file again, in binary mode",
+	}.addTo(err)
 }
 
 // maxSecretBytes is the size of the largest secret that the settings accept.

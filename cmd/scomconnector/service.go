@@ -330,42 +330,21 @@ func printIfRetired(t terminal, name string) (retired bool) {
 // installPlanHint adds a remedy to the errors of PlanInstall, such as an invalid service name or
 // location.
 func installPlanHint(err error) error {
-	switch {
-	case errors.Is(err, service.ErrInvalidName):
-		return hintedError{err: err, hint: "--name gives the service another name; the default is " + service.DefaultName}
-	case errors.Is(err, service.ErrPackaged):
-		return hintedError{
-			err: err,
-			hint: "upgrade the package instead; sudo " + service.PackagedProgram +
-				" service install adapts its service to node.json",
-		}
-	case errors.Is(err, service.ErrInvalidLocation):
-		return hintedError{
-			err:  err,
-			hint: "copy the folder that init made to /etc/scomconnector, or name its node.json with --node FILE; DataDir, Log.File and ClaimDir are set in node.json",
-		}
-	}
-	return err
+	return remedies{
+		service.ErrInvalidName: "--name gives the service another name; the default is " + service.DefaultName,
+		service.ErrPackaged: "upgrade the package instead; sudo " + service.PackagedProgram +
+			" service install adapts its service to node.json",
+		service.ErrInvalidLocation: "copy the folder that init made to /etc/scomconnector, or name its node.json with --node FILE; " +
+			"DataDir, Log.File and ClaimDir are set in node.json",
+	}.addTo(err)
 }
 
 func serviceHint(err error) error {
-	switch {
-	case errors.Is(err, service.ErrNoManager):
-		return hintedError{
-			err:  err,
-			hint: "have your own service manager run `scomconnector run`: it stays in the foreground and stops cleanly on SIGTERM",
-		}
-	case errors.Is(err, service.ErrNotAdministrator):
-		return hintedError{
-			err:  err,
-			hint: "run it with sudo, on Windows in an administrator's terminal; --dry-run shows what it would do",
-		}
-	case errors.Is(err, service.ErrLogon):
-		return hintedError{
-			err: err,
-			hint: `the event log "System" says why. If the password has changed, enter the new one under "Log On" in services.msc. ` +
-				`If the account may not log on as a service, add it to the group policy that decides this`,
-		}
-	}
-	return err
+	return remedies{
+		service.ErrNoManager: "have your own service manager run `scomconnector run`: " +
+			"it stays in the foreground and stops cleanly on SIGTERM",
+		service.ErrNotAdministrator: "run it with sudo, on Windows in an administrator's terminal; --dry-run shows what it would do",
+		service.ErrLogon: `the event log "System" says why. If the password has changed, enter the new one under "Log On" in services.msc. ` +
+			`If the account may not log on as a service, add it to the group policy that decides this`,
+	}.addTo(err)
 }
