@@ -69,12 +69,8 @@ func removeDestination(t terminal, n *nodeClient, typedName string) error {
 	if err != nil {
 		return err
 	}
-	mutes, err := n.Mutes(context.Background())
-	if err != nil {
-		return err
-	}
 	change.diff.Notes = slices.Concat(change.diff.Notes, notesOnAlertsLeft(destination.Name, status),
-		notesOnMutesLeft(destination.Name, inUse, mutes))
+		notesOnMutesLeft(destination.Name, inUse, status.Mutes))
 	return change.apply(t)
 }
 

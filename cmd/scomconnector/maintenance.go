@@ -72,17 +72,11 @@ func showMaintenance(t terminal, n *nodeClient, _ string) error {
 		return err
 	}
 
-	inMaintenance := []string{}
-	for _, member := range status.Members {
-		if member.Maintenance {
-			inMaintenance = append(inMaintenance, member.Node)
-		}
-	}
 	if n.json {
-		return printJSON(t, v1.Leadership{Leader: status.Leader, Maintenance: inMaintenance})
+		return printJSON(t, v1.Leadership{Leader: status.Leader, Maintenance: status.Maintenance})
 	}
 
-	fmt.Fprintln(t.out, leaderSentence(status.Leader), maintenanceSentence(inMaintenance))
+	fmt.Fprintln(t.out, leaderSentence(status.Leader), maintenanceSentence(status.Maintenance))
 	for _, member := range status.Members {
 		if member.Maintenance && member.Sticky {
 			fmt.Fprintf(t.out, "%s stays in maintenance after a restart.\n", v1.OneLine(member.Node))
