@@ -71,16 +71,9 @@ func newDesc(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc("scomconnector_"+name, help, labels, nil)
 }
 
-func (c stateCollector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descIsLeader, descTerm, descEpoch, descVoters, descLeaderChanges,
-		descPeerContactAge,
-		descCommitAge, descConfig, descParked, descOutbox, descOutboxOldest, descVerdict, descDisk, descBuild, descCursor,
-		descCertExpiry,
-		descServerExpiry, descLease, descEtcdUp, descEtcdSize, descEndedAlerts, descHasLeader, descMaintenance, descMutes,
-		descMutedAlerts} {
-		ch <- d
-	}
-}
+// Describe sends nothing, which makes the collector unchecked: the registry then validates its
+// metrics at each scrape.
+func (stateCollector) Describe(chan<- *prometheus.Desc) {}
 
 // gaugeFunc emits one value of a gauge.
 type gaugeFunc func(desc *prometheus.Desc, value float64, labels ...string)

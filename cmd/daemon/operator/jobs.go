@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"context"
 	"maps"
 	"sync"
 	"time"
@@ -55,9 +56,11 @@ type job[A any] struct {
 }
 
 // startOrPoll returns the result of the job with the given ID, or reports that it is pending. For
-// an unknown ID it calls begin, which returns either a function to run in the background, or nil
-// and the final response. A result is returned only once.
-func (j *jobs[A]) startOrPoll(id string, begin func() (run func() A, response A)) (response A, pending bool) {
+// an unknown ID it calls begin, which returns either a function to run in the background for at
+// most timeout, or nil and the final response. A result is returned only once.
+func (j *jobs[A]) startOrPoll(
+	id string, timeout time.Duration, begin func() (run func(context.Context) A, response A),
+) (response A, pending bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	maps.DeleteFunc(j.byID, func(_ string, old *job[A]) bool { return old.done && time.Since(old.startedAt) > maxJobAge })
@@ -79,8 +82,10 @@ func (j *jobs[A]) startOrPoll(id string, begin func() (run func() A, response A)
 		j.byID = map[string]*job[A]{}
 	}
 	j.byID[id] = started
-	go func() { // each run has its own timeout
-		result := run()
+	go func() {
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		defer cancel()
+		result := run(ctx)
 		j.mu.Lock()
 		defer j.mu.Unlock()
 		started.done = true

@@ -74,7 +74,7 @@ func (a *Actions) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) {
 
 // serveTry starts or polls a manual retry.
 func (a *Actions) serveTry(_ context.Context, req jobRequest) (tryResponse, error) {
-	resp, pending := a.manualRetries.startOrPoll(req.ID, func() (func() tryResponse, tryResponse) {
+	resp, pending := a.manualRetries.startOrPoll(req.ID, tryTimeout, func() (func(context.Context) tryResponse, tryResponse) {
 		return a.beginTry(req)
 	})
 	resp.Pending = pending
@@ -82,7 +82,7 @@ func (a *Actions) serveTry(_ context.Context, req jobRequest) (tryResponse, erro
 }
 
 // beginTry returns the function that runs the retry, or nil and the reason for rejecting it.
-func (a *Actions) beginTry(req jobRequest) (run func() tryResponse, rejection tryResponse) {
+func (a *Actions) beginTry(req jobRequest) (run func(context.Context) tryResponse, rejection tryResponse) {
 	order := v1.TryOrder{What: req.What, Destination: req.Destination}
 	if next, isPaused := order.PausedLogon(a.status().NextTries); isPaused && !req.Unlocked {
 		return nil, tryResponse{Fault: faultLogOn, Text: api.PausedLogonText(next)}
@@ -98,10 +98,8 @@ func (a *Actions) beginTry(req jobRequest) (run func() tryResponse, rejection tr
 		return nil, tryResponse{Fault: faultTooSoon}
 	}
 
-	return func() tryResponse {
+	return func(ctx context.Context) tryResponse {
 		defer done()
-		ctx, cancel := context.WithTimeout(context.Background(), tryTimeout)
-		defer cancel()
 		if req.What == v1.TrySCOM {
 			a.delivery.TrySCOM(req.Unlocked)
 		}

@@ -144,7 +144,7 @@ func (a *Actions) listedMute(m state.Mute, now time.Time) v1.Mute {
 func apiMute(m state.Mute, now time.Time) v1.Mute {
 	result := v1.Mute{
 		ID:            m.ID,
-		MuteSelection: selectionOf(m),
+		MuteSelection: v1.MuteSelection(mute.SelectionOf(m)),
 		From:          m.From.UTC(),
 		Until:         m.Until.UTC(),
 		Active:        !now.Before(m.From) && now.Before(m.Until),
@@ -155,15 +155,4 @@ func apiMute(m state.Mute, now time.Time) v1.Mute {
 		result.AtEnd = v1.AtEndMonitors
 	}
 	return result
-}
-
-func selectionOf(m state.Mute) v1.MuteSelection {
-	return v1.MuteSelection{
-		Host:        m.Host,
-		Alert:       m.Alert,
-		Object:      m.Object,
-		Destination: m.Destination,
-		All:         m.All,
-		Alarms:      m.Alarms,
-	}
 }

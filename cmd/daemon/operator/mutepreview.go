@@ -53,7 +53,7 @@ func (a *Actions) servePreviewMute(ctx context.Context, req muteRequest) (muteRe
 	if !a.View().Leading {
 		return muteResponse{}, nil
 	}
-	resp, _ := a.previews.startOrPoll(req.ID, func() (func() muteResponse, muteResponse) {
+	resp, _ := a.previews.startOrPoll(req.ID, previewReadTimeout, func() (func(context.Context) muteResponse, muteResponse) {
 		now := muteClock()
 		m, err := a.plannedMute(req.Request, now)
 		if err == nil {
@@ -62,12 +62,12 @@ func (a *Actions) servePreviewMute(ctx context.Context, req muteRequest) (muteRe
 		if err != nil {
 			return nil, muteRejectionResponse(err)
 		}
-		return func() muteResponse { return a.runPreview(apiMute(m, now), now) }, muteResponse{}
+		return func(ctx context.Context) muteResponse { return a.runPreview(ctx, apiMute(m, now), now) }, muteResponse{}
 	})
 	return resp, nil
 }
 
-func (a *Actions) runPreview(m v1.Mute, now time.Time) muteResponse {
+func (a *Actions) runPreview(ctx context.Context, m v1.Mute, now time.Time) muteResponse {
 	matches, err := newMuteMatches(m)
 	if err != nil {
 		return muteRejectionResponse(invalidMuteError("%w", err))
@@ -76,8 +76,6 @@ func (a *Actions) runPreview(m v1.Mute, now time.Time) muteResponse {
 		return muteResponse{Preview: &matches.preview}
 	}
 
-	ctx, cancel := context.WithTimeout(context.Background(), previewReadTimeout)
-	defer cancel()
 	switch err := a.readRecent(ctx, now, matches.add); {
 	case err == nil:
 	case ctx.Err() != nil:

@@ -188,7 +188,7 @@ func checkMuteCapacity(stored []state.Mute, now time.Time) error {
 // from now ends a little later the second time. That difference is ignored only if it is a small
 // part of the mute, because an operator may be extending a short mute.
 func isRepeat(m, earlier state.Mute, o v1.MuteOrder, now time.Time) bool {
-	sameSelection := selectionOf(m) == selectionOf(earlier) && m.SettingsVersion == earlier.SettingsVersion
+	sameSelection := mute.SelectionOf(m) == mute.SelectionOf(earlier) && m.SettingsVersion == earlier.SettingsVersion
 	same := sameSelection && m.AtEndMonitors == earlier.AtEndMonitors && sameAuthor(earlier, m.By, m.Comment)
 	if !same || !now.Before(earlier.Until) {
 		return false

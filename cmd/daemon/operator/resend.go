@@ -50,7 +50,7 @@ func (a *Actions) serveResend(_ context.Context, req jobRequest) (resendResponse
 	if err != nil {
 		return resendResponse{Fault: faultNotParked, Text: err.Error()}, nil //nolint:nilerr // the response carries the error
 	}
-	resp, pending := a.resends.startOrPoll(req.ID, func() (func() resendResponse, resendResponse) {
+	resp, pending := a.resends.startOrPoll(req.ID, resendTimeout, func() (func(context.Context) resendResponse, resendResponse) {
 		running, done := a.delivery.AcquirePipelines()
 		i := slices.IndexFunc(running, func(p *pipeline.Pipeline) bool { return p.Status().Name == req.Pipeline })
 		if i < 0 {
@@ -60,10 +60,8 @@ func (a *Actions) serveResend(_ context.Context, req jobRequest) (resendResponse
 				Text:  a.Node.NodeID + " is the leader, and runs no pipeline of this name",
 			}
 		}
-		return func() resendResponse {
+		return func(ctx context.Context) resendResponse {
 			defer done()
-			ctx, cancel := context.WithTimeout(context.Background(), resendTimeout)
-			defer cancel()
 			return resendResponseOf(running[i].Resend(ctx, key))
 		}, resendResponse{}
 	})

@@ -67,14 +67,12 @@ func (a *Actions) Simulate(ctx context.Context, text []byte, query v1.SimulateQu
 
 // serveSimulate starts or polls a simulation. Only one runs at a time.
 func (a *Actions) serveSimulate(_ context.Context, req dryRunRequest) (simulateResponse, error) {
-	resp, pending := a.simulations.startOrPoll(req.ID, func() (func() simulateResponse, simulateResponse) {
+	begin := func() (func(context.Context) simulateResponse, simulateResponse) {
 		if !a.isSimulating.CompareAndSwap(false, true) {
 			return nil, simulateResponse{Fault: "another simulation is in progress: retry in half a minute"}
 		}
-		return func() simulateResponse {
+		return func(ctx context.Context) simulateResponse {
 			defer a.isSimulating.Store(false)
-			ctx, cancel := context.WithTimeout(context.Background(), simulateTimeout)
-			defer cancel()
 			result, err := preview.Simulate(ctx, a.delivery, req.Settings, v1.SimulateQuery{List: req.List, Alert: req.Key})
 			if _, invalid := errors.AsType[settings.Faults](err); invalid {
 				return simulateResponse{Fault: err.Error(), Cause: v1.CauseInvalidSettings}
@@ -87,7 +85,8 @@ func (a *Actions) serveSimulate(_ context.Context, req dryRunRequest) (simulateR
 			}
 			return simulateResponse{Result: &result}
 		}, simulateResponse{}
-	})
+	}
+	resp, pending := a.simulations.startOrPoll(req.ID, simulateTimeout, begin)
 	resp.Pending = pending
 	return resp, nil
 }

@@ -61,16 +61,14 @@ func (a *Actions) serveTest(ctx context.Context, req dryRunRequest) (testRespons
 		return testResponse{Fault: cluster.ErrWitnessSettings.Error()}, nil
 	}
 
-	run := func() testResponse {
-		ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
-		defer cancel()
+	run := func(ctx context.Context) testResponse {
 		servers, err := a.delivery.TestSettings(ctx, req.Settings)
 		if err != nil {
 			return testResponse{Fault: err.Error()}
 		}
 		return testResponse{Servers: servers}
 	}
-	resp, pending := a.settingsTests.startOrPoll(req.ID, func() (func() testResponse, testResponse) {
+	resp, pending := a.settingsTests.startOrPoll(req.ID, testTimeout, func() (func(context.Context) testResponse, testResponse) {
 		return run, testResponse{}
 	})
 	resp.Pending = pending
