@@ -182,6 +182,23 @@ func TestTraceOfARepeatThatAWindowPostpones(t *testing.T) {
 	})
 }
 
+// The change of the state commits the repeated version, so only the alert's entry shows the repeat.
+func TestAPostponedRepeatSurvivesAChangeOfStateAndACrash(t *testing.T) {
+	withOnly(t, "pagerduty", 60, pagerWindow("all"), func(v *vendorSite) {
+		const stateOfATeam = 10
+		id := v.incident(diskFull)
+		v.repeatAfter(3*time.Minute, id)
+		v.setStateAndPoll(id, stateOfATeam)
+		v.crashAndStart("primary")
+		if v.pass(2 * time.Minute); len(v.triggers()[id]) != 1 {
+			v.t.Errorf("during the window: got triggers at %v, want only the first", v.triggers()[id])
+		}
+		if v.pass(10 * time.Minute); len(v.triggers()[id]) != 2 {
+			v.t.Errorf("after the window: got triggers at %v, want the first and the repeat", v.triggers()[id])
+		}
+	})
+}
+
 func TestTraceOfFailuresThatAWindowDrops(t *testing.T) {
 	withOnly(t, "pagerduty", 60, pagerWindow("monitors"), func(v *vendorSite) {
 		paged := v.incident(diskFull)
