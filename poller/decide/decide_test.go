@@ -287,3 +287,26 @@ func TestAnUnsentRepeatHasItsCause(t *testing.T) {
 		}}},
 	}.check(t)
 }
+
+// A restore of SCOM's database takes the count back.
+func TestAFallenRepeatCountHidesNoFailure(t *testing.T) {
+	manyRepeats := storyRow{minute: 10, repeats: 50, want: isReminder}
+	stories{
+		"a later failure": {rows: []storyRow{
+			manyRepeats,
+			{minute: 100, repeats: 3, want: isReminder},
+			{minute: 110, repeats: 3, want: isEdit},
+			{minute: 120, repeats: 4, want: isReminder},
+		}},
+		"an edit of an alert that has not repeated since": {rows: []storyRow{
+			manyRepeats,
+			{minute: 100, want: isEdit},
+			{minute: 101, repeats: 1, want: isReminder},
+		}},
+		"a stale row changes nothing": {rows: []storyRow{
+			{minute: 10, repeats: 2, known: Known{InFlight: true, OpeningWaits: true}, want: Decision{Action: CoveredByInFlight}},
+			{minute: 5, repeats: 1, want: isEdit},
+			{minute: 10, repeats: 2, want: isEdit},
+		}},
+	}.check(t)
+}

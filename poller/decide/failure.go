@@ -47,6 +47,11 @@ func withRepeatsOf(a *alert.Alert, repeat alert.Repeat) alert.Repeat {
 // page.
 func repeatsBefore(a *alert.Alert, last ledger.Last) alert.Repeat {
 	repeat := last.Repeat
+	// A row from after the last repeat is not stale, so its lower count is real, as after a restore of
+	// SCOM's database. The stored count would hide every failure until the alert has caught up.
+	if uint32(a.RepeatCount) < repeat.Count && alert.MillisOf(a.LastModified) > repeat.At {
+		repeat = alert.Repeat{Unreported: repeat.Unreported, Postponed: repeat.Postponed}
+	}
 	switch {
 	case last.Is(a.Version()):
 		repeat = withRepeatsOf(a, repeat)
