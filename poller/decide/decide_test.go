@@ -310,3 +310,18 @@ func TestAFallenRepeatCountHidesNoFailure(t *testing.T) {
 		}},
 	}.check(t)
 }
+
+// A new address or key is often wrong at first, so the pipeline restarts with the mark in its entry.
+func TestAFailedPostAfterAMoveStillWaitsForAMute(t *testing.T) {
+	for _, receiver := range []string{"pager", "chat", "servicenow"} {
+		s := story{receiver: receiver, rows: []storyRow{{known: inMute, want: isMuted}, {want: isSent}}}
+		s.edit = func(last *ledger.Last) {
+			moved(last)
+			known := Known{Entry: ledger.Entry{Last: *last}}
+			if mark, needed := s.policy().PreparePost(&alert.Event{Version: last.Version}, known); needed {
+				*last = mark
+			}
+		}
+		stories{receiver: s}.check(t)
+	}
+}
