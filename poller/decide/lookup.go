@@ -30,14 +30,16 @@ func (f FilterFunc) Wants(a *alert.Alert) bool { return f(a) }
 func (p *Policy) decideWithoutWorkflow(a *alert.Alert, known Known, times *Times, d Decision) Decision {
 	undecided := p.IsFilterUndecided(a, known, times)
 	ended := p.IsEndState(a.ResolutionState)
-	inTime := known.LookupElapsed-known.LookupUncounted < LookupTimeout && !known.CannotWait
+	inTime := known.LookupElapsed-known.LookupUncounted < LookupTimeout
+	// AwaitLookup needs no place among the waiting rows, because a reconcile finds the alert again.
+	mayWaitBriefly := inTime && !known.CannotWait
 	closeIsRead := p.IsChat() || p.PeopleReadEnds && !p.MayBeUntracked(a, times)
 	switch {
 	case d.Action == Skipped && undecided: // only selected alerts count as skipped
 		return Decision{Action: AwaitLookup}
 	// An alert counts as muted only if the Filter selects it. So wait for the lookup, but not for
 	// ever, because it may fail.
-	case d.Outcome == alert.OutcomeMuted && undecided && !ended && inTime:
+	case d.Outcome == alert.OutcomeMuted && undecided && !ended && mayWaitBriefly:
 		return Decision{Action: AwaitLookupBriefly}
 	case d.Action != Send, !undecided && (ended || !known.MappingNeedsLookup):
 		return d
@@ -47,7 +49,7 @@ func (p *Policy) decideWithoutWorkflow(a *alert.Alert, known Known, times *Times
 		return d
 	case !ended && !p.IsOpen(known.Last) && known.Last.Delivery != ledger.Attempted && !p.wasNewAtLookup(a, known, times):
 		return Decision{Action: AwaitLookup}
-	case inTime:
+	case mayWaitBriefly:
 		return Decision{Action: AwaitLookupBriefly}
 	}
 	return d

@@ -77,3 +77,25 @@ func TestAFailoverMakesNoAlertFromBeforeTheFirstStartNew(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyABriefWaitIsSkippedIfNoRowCanWait(t *testing.T) {
+	now := raised.Add(time.Hour)
+	times := Times{QueryStart: now, PipelineStart: raised}
+	p := Policy{Filter: filters["none"], StrictFilter: FilterFunc(func(*alert.Alert) bool { return false })}
+	for name, c := range map[string]struct {
+		age   time.Duration
+		known Known
+		want  Action
+	}{
+		"a new alert":                 {age: time.Minute, known: Known{MappingNeedsLookup: true}, want: Send},
+		"an old alert":                {age: time.Hour, known: Known{MappingNeedsLookup: true}, want: AwaitLookup},
+		"an old alert after its wait": {age: time.Hour, known: Known{MappingNeedsLookup: true, LookupElapsed: LookupTimeout}, want: Send},
+		"a muted alert":               {age: time.Minute, known: Known{FilterNeedsLookup: true, Muted: true}, want: Ignore},
+	} {
+		c.known.CannotWait = true
+		a := &alert.Alert{TimeAdded: now.Add(-c.age).Time(), LastModified: now.Time()}
+		if got, _ := p.Decide(a, c.known, &times); got.Action != c.want {
+			t.Errorf("%s: got action %d, want %d", name, got.Action, c.want)
+		}
+	}
+}
