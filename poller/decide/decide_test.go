@@ -164,6 +164,13 @@ var syncBackStories = stories{
 		firstRepeat,
 		{minute: 11, repeats: 2, known: Known{IntervalEnded: true, MayCloseBack: true}, want: unsentRepeat(alert.RepeatAwaitsSyncBack)},
 	}},
+	"SyncBack is the cause even if the quota is used up": {rows: []storyRow{
+		firstRepeat,
+		{
+			minute: 11, repeats: 2, known: Known{IntervalEnded: true, QuotaUsed: true, MayCloseBack: true},
+			want: unsentRepeat(alert.RepeatAwaitsSyncBack),
+		},
+	}},
 	"a monitor's reminder does not wait": {monitor: true, rows: []storyRow{
 		{known: Known{ReminderGranted: true, MayCloseBack: true}, want: isReminder},
 	}},

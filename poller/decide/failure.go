@@ -112,8 +112,6 @@ func (p *Policy) planRuleReminder(a *alert.Alert, known Known, times *Times) (pl
 		known.Last.Repeat = plan.repeat
 		plan.repeat = WithheldByMute(a, known)
 		plan.whyNot = mutedRepeatCause(plan.repeat, known)
-	case failure == keepsFailing && known.QuotaUsed && !known.ReminderGranted && !resumed:
-		plan.whyNot = alert.RepeatOverQuota
 	case known.MayCloseBack:
 		// A person may have resolved the incident at the destination after this repeat. A reminder
 		// would reopen the incident, and SyncBack would then never close the alert in SCOM.
@@ -121,6 +119,8 @@ func (p *Policy) planRuleReminder(a *alert.Alert, known Known, times *Times) (pl
 		if failure == failsAgain || resumed {
 			plan.when = RemindAfterSyncBack
 		}
+	case failure == keepsFailing && known.QuotaUsed && !known.ReminderGranted && !resumed:
+		plan.whyNot = alert.RepeatOverQuota
 	case failure == keepsFailing:
 		plan.when = RemindOnQuota
 	default:
