@@ -60,3 +60,12 @@ func TestTheConnectorsOwnWriteHidesNoRise(t *testing.T) {
 		}
 	}
 }
+
+// At Moogsoft, the connector's own write would reopen the alert.
+func TestASeverityFromEarlierSettingsShowsNoRise(t *testing.T) {
+	p := Policy{Changes: ChangesAll}
+	a := &alert.Alert{LastModified: raised.Add(tick).Time(), ResolutionState: alert.StateAcknowledged, Severity: alert.Error}
+	if got, _ := p.Decide(a, Known{Entry: sentAt(raised), IsEcho: true}, &Times{}); got.Outcome != alert.OutcomeEcho {
+		t.Errorf("got %+v, want an echo that is not sent", got)
+	}
+}
