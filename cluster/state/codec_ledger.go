@@ -89,6 +89,7 @@ func (f *codec) flags(x *ledger.Flags) {
 		f.size(&fault.HTTPStatus, &fault.URLStatus)
 		codeUnsigned(f, &fault.Settings)
 	}
+	f.id(&x.Faults.Page.OnlyAlert)
 }
 
 func (f *codec) flagEdit(x **ledger.FlagEdit) {

@@ -15,6 +15,9 @@ type Faults struct {
 	Poll    Fault // queries to SCOM
 	Post    Fault // posts to the destination
 	Connect Fault // connection tests of the destination, which raise no alarm
+	// Page is about the alerts that a pager rejects. It is apart from Post because only an accepted
+	// alert ends it: a pager may accept every test event and close, and still page nobody.
+	Page Fault
 }
 
 // Fault says that a kind of request has failed, and has not succeeded since.
@@ -28,11 +31,14 @@ type Fault struct {
 	HTTPStatus int         // 0 if there was no response
 	URLStatus  int         // see alert.Delivery.FailedURLStatus
 	Settings   uint16      // checksum of the destination's settings at the last failure
+	// OnlyAlert is set in Faults.Page while the pager has rejected just this alert. The alert may be
+	// malformed, so the fault is Unconfirmed.
+	OnlyAlert alert.ID
 
 	// The remaining fields are not stored.
 
-	// Unconfirmed is set if the fault may have passed by itself, but no request is left that could
-	// show it. The fault then raises no alarm, and Lasted stands still.
+	// Unconfirmed is set if the server may be working, but no request is left that could show
+	// it. The fault then raises no alarm, and Lasted stands still.
 	Unconfirmed  bool
 	Inherited    bool      // the fault began under an earlier pipeline
 	LastTry      time.Time // when the last failed request began; zero if it was an earlier pipeline's
@@ -44,6 +50,9 @@ type Fault struct {
 // IsActive reports whether there is a fault.
 func (f Fault) IsActive() bool { return f.Lasted > 0 }
 
+// IsConfirmed reports whether there is a fault that is not Unconfirmed.
+func (f Fault) IsConfirmed() bool { return f.IsActive() && !f.Unconfirmed }
+
 // MayPassByItself reports whether the failure is of a kind that often ends without anybody's help,
 // unlike a wrong address or key.
 func (f Fault) MayPassByItself() bool {
@@ -51,19 +60,37 @@ func (f Fault) MayPassByItself() bool {
 	return status == 0 || status == http.StatusTooManyRequests || status >= http.StatusInternalServerError
 }
 
-// All returns the three faults, active or not.
-func (f *Faults) All() []*Fault { return []*Fault{&f.Poll, &f.Post, &f.Connect} }
+// All returns the faults, active or not.
+func (f *Faults) All() []*Fault { return []*Fault{&f.Poll, &f.Post, &f.Connect, &f.Page} }
 
-// Destination returns the outage of the destination, whether posts or only connection tests fail.
-func (f Faults) Destination() Fault {
-	onlyConnectIsCertain := f.Post.Unconfirmed && f.Connect.IsActive()
-	if !f.Post.IsActive() || onlyConnectIsCertain {
-		return f.Connect
-	}
-	if f.Connect.IsActive() && f.Connect.Since.Before(f.Post.Since) {
-		f.Post.Since = f.Connect.Since
+// Delivery returns the fault that an alarm about the destination reports. One rejected alert is no
+// such fault.
+func (f Faults) Delivery() Fault {
+	if f.Page.IsConfirmed() {
+		return mostCertain(f.Post, f.Page)
 	}
 	return f.Post
+}
+
+// Destination returns the outage of the destination, whichever of its requests fail.
+func (f Faults) Destination() Fault { return mostCertain(f.Post, f.Page, f.Connect) }
+
+// mostCertain returns the first confirmed fault, or else the first active one. The faults describe
+// one outage, so a confirmed result is as old as the oldest confirmed fault.
+func mostCertain(faults ...Fault) (result Fault) {
+	for _, fault := range faults {
+		switch {
+		case !fault.IsActive():
+		case !result.IsActive(), result.Unconfirmed && !fault.Unconfirmed:
+			result = fault
+		case !fault.Unconfirmed:
+			result.Lasted = max(result.Lasted, fault.Lasted)
+			if fault.Since.Before(result.Since) {
+				result.Since = fault.Since
+			}
+		}
+	}
+	return result
 }
 
 // Inherit returns the stored faults as a pipeline that starts now continues them.
@@ -74,6 +101,7 @@ func (f Faults) Inherit(now time.Time) Faults {
 			continue
 		}
 		fault.Inherited = true
+		fault.Unconfirmed = !fault.OnlyAlert.IsZero()
 		if fault.Since.IsZero() || fault.Since.After(now) {
 			fault.Since = now.Add(-fault.Lasted).UTC()
 		}
@@ -105,5 +133,6 @@ func (f Fault) stored() Fault {
 		HTTPStatus: f.HTTPStatus,
 		URLStatus:  f.URLStatus,
 		Settings:   f.Settings,
+		OnlyAlert:  f.OnlyAlert,
 	}
 }

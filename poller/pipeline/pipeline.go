@@ -165,7 +165,7 @@ type Deps struct {
 	// destination's settings have changed since.
 	Faults           ledger.Faults
 	SettingsChecksum uint16
-	// OnRecovery is called when the fault of the posts ends. It must not block. It may be nil.
+	// OnRecovery is called when a fault of the posts or pages ends. It must not block. It may be nil.
 	OnRecovery func()
 
 	Record       Record       // may be nil
@@ -336,6 +336,9 @@ func (p *Pipeline) initStatus(deps Deps) {
 		s.OverdueAt = time.Now().Add(maxDeliveryDelay)
 		s.Vanished = deps.InheritedVanished
 		s.Faults = deps.Faults.Inherit(time.Now())
+		if s.Faults.Page.Settings != deps.SettingsChecksum { // the change may have corrected the events
+			s.Faults.Page = ledger.Fault{}
+		}
 		s.DestinationUntested = s.Faults.Post.IsActive()
 		s.ReconcileFails = p.ledger.Flags().ReconcileFails
 	})

@@ -375,6 +375,7 @@ func (s *sender) processResults(events []alert.Event, delivery alert.Delivery) (
 		}
 		switch result {
 		case alert.EventAccepted:
+			s.endPageFault(e)
 			switch {
 			case e.Kind != "":
 				accepted.selfEvents++

@@ -13,8 +13,8 @@ import (
 
 // This file begins and ends the faults of the destination (see ledger.Faults). A fault ends only
 // with proof: the step that failed has succeeded, or the destination's settings have changed. That
-// step is a post, which may be a test event, or else the connection. So a fault can outlast the run
-// of failed posts (outageState), which also ends when nothing is left to post.
+// step is a page, or any post including a test event, or the connection. So a fault can outlast the
+// run of failed posts (outageState), which also ends when nothing is left to post.
 
 // recordPostFailure begins or continues the fault of the posts.
 func (s *sender) recordPostFailure(failure ledger.Fault) ledger.Fault {
@@ -24,6 +24,50 @@ func (s *sender) recordPostFailure(failure ledger.Fault) ledger.Fault {
 		failure.Settings = s.pipeline.settingsChecksum
 		recordFailure(&f.Post, failure)
 	}).Post
+}
+
+// isPage reports whether the event would open an alert at a pager, or page for it again.
+func (s *sender) isPage(e *alert.Event) bool {
+	policy := &s.pipeline.policy
+	isOpenAlert := policy.IsPager && e.Kind == "" && !policy.IsEndState(e.State)
+	mayPage := e.Pages || !e.IsUpdate
+	return isOpenAlert && mayPage
+}
+
+// recordRejectedPage begins or continues the fault of the pages. One rejected alert may be
+// malformed. The pager is down once it rejects a second alert, and has accepted none in between.
+func (s *sender) recordRejectedPage(id alert.ID, rejection alert.Rejection) {
+	failure := ledger.Fault{
+		Since:        time.Now(),
+		HTTPStatus:   rejection.Status,
+		Settings:     s.pipeline.settingsChecksum,
+		LastTry:      s.outage.lastPostAt,
+		Server:       rejection.Endpoint,
+		Summary:      rejection.Summary,
+		ResponseText: rejection.ResponseText,
+	}
+	s.pipeline.live.editFaults(func(f *ledger.Faults) {
+		if !f.Page.IsActive() || f.Page.OnlyAlert == id {
+			failure.OnlyAlert = id
+			failure.Unconfirmed = true
+		} else {
+			failure.Cause = alert.CauseEndpointRejectsAll.ForNonLAM()
+		}
+		recordFailure(&f.Page, failure)
+	})
+	s.outage.isTestDue = true
+}
+
+// endPageFault ends the fault of the pages, if there is one and the accepted event is a page.
+func (s *sender) endPageFault(accepted *alert.Event) {
+	live := &s.pipeline.live
+	if !s.isPage(accepted) || !live.faults().Page.IsActive() {
+		return
+	}
+	live.editFaults(func(f *ledger.Faults) { f.Page = ledger.Fault{} })
+	if s.pipeline.onRecovery != nil {
+		s.pipeline.onRecovery()
+	}
 }
 
 // endPostFault ends the fault of the posts, if there is one, and schedules its report.
@@ -106,19 +150,16 @@ func (s *sender) checkDestination(ctx context.Context) error {
 	return nil
 }
 
-// testDestination posts a harmless event. A pager that has rejected an alert is down unless it
-// accepts that event.
+// testDestination posts a harmless event. A pager that has rejected an alert, and rejects that event
+// too, is down.
 //
 // Some destinations, such as chats and webhooks with a Mapping, get no test event, or its result
 // proves nothing. The sender then returns to normal posts, but the fault stays until one of them is
 // accepted, or the settings change.
 func (s *sender) testDestination(ctx context.Context) error {
-	rejectedPage := s.outage.rejectedPage
-	s.outage.rejectedPage = nil
-	body := s.testEvent()
-	hasTest := len(body) > 0
+	s.outage.isTestDue = false
 	testRejected := false
-	if hasTest {
+	if body := s.testEvent(); len(body) > 0 {
 		pending, delivery := s.post(ctx, []alert.Event{{Kind: alarms.KindTest, Body: body, Precaution: true}})
 		if len(pending) > 0 {
 			return s.waitForDestination(ctx, delivery.Err)
@@ -130,16 +171,17 @@ func (s *sender) testDestination(ctx context.Context) error {
 		s.resumePosting()
 	}
 
-	if rejectedPage != nil && (testRejected || !hasTest) {
+	faults := s.pipeline.live.faults()
+	if testRejected && faults.Page.IsActive() {
 		s.recordPostFailure(ledger.Fault{
 			Since:        time.Now(),
 			Cause:        alert.CauseEndpointRejectsAll.ForNonLAM(),
-			HTTPStatus:   rejectedPage.Status,
-			Server:       rejectedPage.Endpoint,
-			Summary:      rejectedPage.Summary,
-			ResponseText: rejectedPage.ResponseText,
+			HTTPStatus:   faults.Page.HTTPStatus,
+			Server:       faults.Page.Server,
+			Summary:      faults.Page.Summary,
+			ResponseText: faults.Page.ResponseText,
 		})
-	} else if !testRejected && s.pipeline.live.faults().Post.Settings != s.pipeline.settingsChecksum {
+	} else if !testRejected && faults.Post.Settings != s.pipeline.settingsChecksum {
 		s.endPostFault()
 	}
 	return nil
@@ -149,7 +191,7 @@ func (s *sender) testDestination(ctx context.Context) error {
 // post leads to an alarm. So a pager is also tested while its connection tests fail, when it has
 // rejected an alert, and for as long as it has a fault that a test could end.
 func (s *sender) needsTest(unreachable bool) bool {
-	if s.outage.isDown() || s.outage.rejectedPage != nil {
+	if s.outage.isDown() || s.outage.isTestDue {
 		return true
 	}
 	fault := s.pipeline.live.faults().Post

@@ -29,9 +29,7 @@ type outageState struct {
 	// zero once no changes are waiting.
 	rateLimitedSince time.Time
 	lastPostAt       time.Time // when the last post began, whether or not it failed
-	// rejectedPage is a pager's rejection of an open alert, until a test event or another alert shows
-	// whether the pager accepts anything.
-	rejectedPage *alert.Rejection
+	isTestDue        bool      // a pager has rejected an alert, and has been posted no test event since
 }
 
 // isDown reports whether the destination counts as down.
@@ -161,7 +159,7 @@ func (s *sender) retryDelay(failure *alert.Outage, took time.Duration) time.Dura
 
 // onDestinationUp ends the destination's faults, because it has proven its recovery.
 func (s *sender) onDestinationUp() {
-	s.outage.rejectedPage = nil
+	s.outage.isTestDue = false
 	s.resumePosting()
 	s.endPostFault()
 	s.pipeline.live.editFaults(func(f *ledger.Faults) { f.Connect = ledger.Fault{} })

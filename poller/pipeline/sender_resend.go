@@ -292,6 +292,7 @@ func (s *sender) publishResend(ctx context.Context, r *resendRequest, events []a
 // onResendAccepted counts, records and logs a parked event that the destination has accepted.
 func (s *sender) onResendAccepted(r *resendRequest, delivery alert.Delivery) {
 	s.countAccepted(delivery, acceptedCounts{changes: 1})
+	s.endPageFault(&r.event)
 	s.pipeline.firing.onAccepted(&r.event, s.pipeline.encoder)
 	s.recordDelivered(&r.event, delivery.Endpoint, delivery.Receipt(0), s.clock.now(), alert.MillisOf(time.Now()))
 	if !delivery.OnlyClosesWork {

@@ -28,8 +28,8 @@ func (s *sender) queueForRetry(e alert.Event, rejection alert.Rejection) {
 // reportRejected records and logs the first rejection of an event.
 func (s *sender) reportRejected(e *alert.Event, rejection alert.Rejection) {
 	s.recordRejected(e, rejection, alert.OutcomeRejected, 0)
-	if policy := s.pipeline.policy; policy.IsPager && !policy.IsEndState(e.State) && rejection.Unproven {
-		s.outage.rejectedPage = &rejection
+	if s.isPage(e) && rejection.Unproven {
+		s.recordRejectedPage(e.ID, rejection)
 	}
 	if s.retryQueue.AlertCount() <= maxListed { // do not log every event of a storm
 		s.log.Warn("an alert was rejected and will be retried; the others are delivered",

@@ -219,7 +219,7 @@ func (s *Status) overridePhase(commitFails bool) {
 	case commitFails:
 		s.Phase = PhaseClusterDown
 		s.Progress = ""
-	case s.Faults.Post.IsActive() && !s.Faults.Post.Unconfirmed:
+	case s.Faults.Delivery().IsConfirmed():
 		s.Phase = PhaseDestinationDown
 		s.Progress = ""
 	case s.Blocked != "":

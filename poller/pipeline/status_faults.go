@@ -11,7 +11,7 @@ import (
 func (live *liveStatus) faultsLocked() *ledger.Faults {
 	now := time.Now()
 	for _, fault := range live.status.Faults.All() {
-		if fault.IsActive() && !fault.Unconfirmed {
+		if fault.IsConfirmed() {
 			fault.Lasted += now.Sub(live.faultsCountedAt)
 		}
 	}

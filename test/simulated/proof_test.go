@@ -3,6 +3,7 @@ package simulated
 import (
 	"bytes"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -188,7 +189,7 @@ func TestARestartKeepsTheBeginningOfAnOutageOfSCOM(t *testing.T) {
 }
 
 func TestAPagerThatRejectsEverythingIsDown(t *testing.T) {
-	atEach(t, []string{"jira", "pagerduty", "ntfy"}, site{settings: `"OutageAlertAfter": 20,`}, func(v *vendorSite, name string) {
+	atEach(t, []string{"jira", "pagerduty"}, site{settings: `"OutageAlertAfter": 20,`}, func(v *vendorSite, name string) {
 		v.group.Raise(diskFull)
 		v.pass(20 * time.Second)
 		v.server.SetFaults(publishertest.Faults{Status: http.StatusUnprocessableEntity})
@@ -204,12 +205,74 @@ func TestAPagerThatRejectsEverythingIsDown(t *testing.T) {
 	})
 }
 
-func TestAPagerThatRejectsOneAlertAndAcceptsItsTestIsNotDown(t *testing.T) {
-	atEach(t, []string{"jira", "pagerduty"}, site{settings: `"OutageAlertAfter": 20,`}, func(v *vendorSite, name string) {
-		v.server.SetFaults(publishertest.Faults{RejectIf: func(event []byte) bool { return bytes.Contains(event, []byte(diskFull.Name)) }})
-		v.group.Raise(diskFull)
+var pagers = []string{"jira", "pagerduty", "ntfy"}
+
+// opensAtPager matches an event that opens a critical alert at one of the pagers.
+var opensAtPager = regexp.MustCompile(`"P1"|"trigger"|"priority":5`)
+
+// findsDiskFullInvalid fails the events that open the alert diskFull. Tests and closes are accepted.
+var findsDiskFullInvalid = publishertest.Faults{RejectRules: []publishertest.RejectRule{{
+	If: func(event []byte) bool {
+		return opensAtPager.Match(event) && bytes.Contains(event, []byte(diskFull.Name))
+	},
+	Status: http.StatusUnprocessableEntity,
+}}}
+
+func (v *vendorSite) raiseAcceptedAlert() {
+	accepted := diskFull
+	accepted.Name = "Service stopped"
+	v.group.Raise(accepted)
+	v.pass(time.Minute)
+}
+
+func TestAPagerThatRejectsAlertsIsDownAlthoughItAcceptsTests(t *testing.T) {
+	atEach(t, pagers, site{settings: `"OutageAlertAfter": 20,`}, func(v *vendorSite, name string) {
+		v.server.SetFaults(findsDiskFullInvalid)
+		first := v.group.Raise(diskFull)
 		v.pass(30 * time.Second)
-		v.keepsLevel("after the rejection", time.Minute, v1.Degraded)
-		v.expectMoogsoftAlarms("after the rejection", "destination-outage-"+name)
+		v.closeInSCOM(first)
+		v.keepsLevel("after the first alert has closed", time.Minute, v1.Degraded)
+		v.crashAndStart("primary")
+		v.pass(time.Minute)
+		v.expectLevel("after a restart", v1.Degraded)
+		v.expectMoogsoftAlarms("after the first alert", "destination-outage-"+name)
+
+		second := v.group.Raise(diskFull)
+		v.pass(time.Minute)
+		v.expectMoogsoftAlarms("after the second alert", "destination-outage-"+name, 5)
+		v.closeInSCOM(second)
+		v.keepsLevel("after the second alert has closed", time.Minute, v1.Stopped)
+		v.crashAndStart("primary")
+		v.pass(time.Minute)
+		v.expectLevel("after another restart", v1.Stopped)
+
+		v.raiseAcceptedAlert()
+		v.expectLevel("after an accepted alert", v1.OK)
+		v.expectMoogsoftAlarms("after an accepted alert", "destination-outage-"+name, 5, 0)
+	})
+}
+
+func TestMalformedAlertsAmongAcceptedOnesAreNoOutage(t *testing.T) {
+	atEach(t, pagers, site{settings: `"OutageAlertAfter": 20,`}, func(v *vendorSite, name string) {
+		v.server.SetFaults(findsDiskFullInvalid)
+		for range 2 {
+			v.group.Raise(diskFull)
+			v.pass(30 * time.Second)
+			v.crashAndStart("primary") // the next pipeline posts the same alert again
+			v.pass(20 * time.Second)
+			v.keepsLevel("after the rejection", time.Minute, v1.Degraded)
+			v.raiseAcceptedAlert()
+		}
+		v.expectMoogsoftAlarms("after the rejections", "destination-outage-"+name)
+	})
+}
+
+func TestACorrectedMappingEndsTheFaultOfRejectedAlerts(t *testing.T) {
+	fail := func(v *vendorSite) { v.server.SetFaults(rejectsOpenAlerts(http.StatusUnprocessableEntity)) }
+	afterFailedPage(t, "none", 1, fail, func(v *vendorSite) {
+		v.keepsLevel("after the close", time.Minute, v1.Degraded)
+		v.change("primary", "!closed", "not closed")
+		v.pass(30 * time.Second)
+		v.expectLevel("after the correction", v1.OK)
 	})
 }

@@ -50,7 +50,9 @@ func (in verdictInput) storedOutages() (out []finding) {
 
 // outageFindings returns a finding for the pipeline's destination and for SCOM, if they have a fault.
 func outageFindings(p pipeline.Status) (out []finding) {
-	if p.Faults.Destination().IsActive() {
+	fault := p.Faults.Destination()
+	isShownAsRetrying := !fault.OnlyAlert.IsZero() && p.Retrying > 0 // that finding names the alert
+	if fault.IsActive() && !isShownAsRetrying {
 		out = append(out, destinationDownFinding(p))
 	}
 	if poll := p.Faults.Poll; poll.IsActive() {
