@@ -45,6 +45,7 @@ type Fault struct {
 	Server       string    // the console or endpoint that was tried last
 	Summary      string    // what has failed, in a few words
 	ResponseText string    // the response, or the request's error
+	Error        string    // the failure in full
 }
 
 // IsActive reports whether there is a fault.

@@ -113,8 +113,8 @@ func TestAnOutageOfSCOMEndsWhileTheDestinationIsDown(t *testing.T) {
 			r.setRange(2, 2+backlog, 0)
 			r.scom.setFault(nil)
 			r.pass(5 * time.Minute)
-			if s := r.p.Status(); !s.ConsolesDownSince.IsZero() || s.DestinationDownSince.IsZero() {
-				t.Errorf("backlog %d: SCOM is down since %v and the LAM since %v, want only the LAM", backlog, s.ConsolesDownSince, s.DestinationDownSince)
+			if s := r.p.Status(); s.ConsolesDown || !s.RetriesPosts() {
+				t.Errorf("backlog %d: got %+v, want only the LAM down", backlog, s.Faults)
 			}
 			r.lam.set(func(l *fakeLAM) { l.away, l.slow = false, 0 })
 			r.pass(2 * time.Minute)

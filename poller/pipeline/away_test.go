@@ -101,7 +101,7 @@ func TestAnOutageThatOnlyAnOwnEventHasShownEnds(t *testing.T) {
 		r.lam.away = true
 		r.begin()
 		r.pass(5 * time.Second)
-		if r.p.Status().DestinationDownSince.IsZero() {
+		if !r.p.Status().RetriesPosts() {
 			t.Fatal("the test tests nothing")
 		}
 		raised.Store(false) // there is nothing to tell any more
@@ -113,7 +113,7 @@ func TestAnOutageThatOnlyAnOwnEventHasShownEnds(t *testing.T) {
 		}
 		r.lam.set(func(l *fakeLAM) { l.away = false })
 		r.pass(15 * time.Second)
-		if s := r.p.Status(); !s.DestinationDownSince.IsZero() {
+		if s := r.p.Status(); s.RetriesPosts() {
 			t.Errorf("15 s after the LAM is back: %s", s.LastError)
 		}
 		r.scom.set(1, 0, 0)

@@ -48,12 +48,12 @@ func TestConsoleFaultsLoseNothing(t *testing.T) {
 					return &alert.Fault{Class: c.class, Console: "scom1", AllConsolesFailed: c.all, Err: errors.New("switched off")}
 				})
 				r.flow(time.Hour, 5*time.Second)
-				if s := r.p.Status(); s.ConsolesDownSince.IsZero() || !strings.Contains(s.LastError, "scom1") || s.Lag < 59*time.Minute {
+				if s := r.p.Status(); !s.ConsolesDown || !strings.Contains(s.LastError, "scom1") || s.Lag < 59*time.Minute {
 					t.Errorf("while SCOM is away the status says %+v", s)
 				}
 				r.scom.setFault(nil)
 				r.pass(8 * time.Minute)
-				if s := r.p.Status(); !s.ConsolesDownSince.IsZero() || s.LastError != "" || s.Phase != PhaseIdle || s.Lag != 0 {
+				if s := r.p.Status(); s.ConsolesDown || s.LastError != "" || s.Phase != PhaseIdle || s.Lag != 0 {
 					t.Errorf("after the outage the status says %+v", s)
 				}
 				r.end()
@@ -122,7 +122,7 @@ func TestLAMFaultsLoseNothing(t *testing.T) {
 				r.flow(3*time.Hour, 20*time.Second)
 				r.lam.set(c.unset)
 				r.pass(10 * time.Minute)
-				if s := r.p.Status(); !s.DestinationDownSince.IsZero() || s.LastError != "" || s.Undelivered != 0 {
+				if s := r.p.Status(); s.RetriesPosts() || s.LastError != "" || s.Undelivered != 0 {
 					t.Errorf("after the outage the status says %+v", s)
 				}
 				r.end()
@@ -140,7 +140,7 @@ func TestALongOutageOfTheLAMIsToldAfterwards(t *testing.T) {
 		r.pass(10 * time.Second)
 		r.lam.set(func(l *fakeLAM) { l.away = true })
 		r.flow(20*time.Minute, 10*time.Second)
-		if s := r.p.Status(); s.DestinationDownSince.IsZero() || s.Phase != PhaseDestinationDown || !strings.Contains(s.LastError, "502") || s.Lag < 19*time.Minute {
+		if s := r.p.Status(); !s.RetriesPosts() || s.Phase != PhaseDestinationDown || !strings.Contains(s.LastError, "502") || s.Lag < 19*time.Minute {
 			t.Errorf("while the LAM is away the status says %+v", s)
 		}
 		asked := r.asked()

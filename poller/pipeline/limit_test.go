@@ -152,8 +152,8 @@ func TestAnAlertThatSCOMCannotShowHoldsUpNoOthers(t *testing.T) {
 				if d := r.until(func() bool { return len(r.lam.taken()) == 109 }); d > 2*time.Minute {
 					t.Errorf("the alerts after it took %v", d)
 				}
-				if s := r.p.Status(); !strings.Contains(strings.Join(s.Warnings, "\n"), "does not show the alerts last modified from") || s.SCOMError != "" {
-					t.Errorf("warnings %q, error %q; want the time that SCOM does not show", s.Warnings, s.SCOMError)
+				if s := r.p.Status(); !strings.Contains(strings.Join(s.Warnings, "\n"), "does not show the alerts last modified from") || s.Faults.Poll.Error != "" {
+					t.Errorf("warnings %q, error %q; want the time that SCOM does not show", s.Warnings, s.Faults.Poll.Error)
 				}
 				if r.pass(5 * time.Minute); r.p.Status().OverdueAt.After(time.Now()) {
 					t.Error("nothing is overdue, although an open alert is unread")
@@ -186,7 +186,7 @@ func TestAFirstReadThatNeverSucceedsEnds(t *testing.T) {
 		r.scom.set(2, 0, 0)
 		r.pass(time.Minute)
 		if s := r.p.Status(); len(r.lam.taken()) != 1 || !strings.Contains(strings.Join(s.Warnings, "\n"), "does not show the alerts") {
-			t.Errorf("%d delivered, warnings %q, error %q; want the new alert, and a warning", len(r.lam.taken()), s.Warnings, s.SCOMError)
+			t.Errorf("%d delivered, warnings %q, error %q; want the new alert, and a warning", len(r.lam.taken()), s.Warnings, s.Faults.Poll.Error)
 		}
 		r.scom.setFault(nil)
 		r.pass(time.Hour)
@@ -216,7 +216,7 @@ func TestNothingIsPassedOverForLongWhereNothingIsAnswered(t *testing.T) {
 		if n := r.asked() - asked; n > 150 {
 			t.Errorf("%d questions in 100 minutes", n)
 		}
-		if s := r.p.Status(); s.ConsolesDownSince.IsZero() || s.SCOMNextTry.IsZero() {
+		if s := r.p.Status(); !s.ConsolesDown || s.SCOMNextTry.IsZero() {
 			t.Errorf("the status says %+v", s)
 		}
 		r.scom.setFault(nil)

@@ -57,7 +57,7 @@ func TestAlertsThatWaitForThePaceGoOutTogether(t *testing.T) {
 			r.pass(1500 * time.Millisecond)
 			r.scom.set(10*n, alert.StateClosed, 0)
 		}
-		if s := r.p.Status(); s.Phase != PhaseRateLimited || !s.Paced || s.Undelivered < 30 || !s.DestinationDownSince.IsZero() {
+		if s := r.p.Status(); s.Phase != PhaseRateLimited || !s.Paced || s.Undelivered < 30 || s.RetriesPosts() {
 			t.Errorf("got %+v, want it rate-limited with its backlog", s)
 		}
 		r.pass(17 * time.Second)

@@ -258,7 +258,7 @@ func TestReconcileAsksForFewerIdsWhereTheConsoleIsSlow(t *testing.T) {
 			t.Errorf("after an hour %d vanished alerts are closed, want 19; all open alerts were read %d times", closed, open)
 		}
 		s := r.p.Status()
-		if len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], id(7).String()) || s.SCOMError != "" || !s.ConsolesDownSince.IsZero() {
+		if len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], id(7).String()) || s.Faults.Poll.Error != "" || s.ConsolesDown {
 			t.Errorf("the status says %+v", s)
 		}
 		r.end()
@@ -285,8 +285,8 @@ func TestAReconcileThatDoesNotSucceedIsAWarning(t *testing.T) {
 			t.Error("overdue after a single failed pass")
 		}
 		r.pass(time.Hour)
-		if s := r.p.Status(); !strings.Contains(strings.Join(s.Warnings, "\n"), "could not be compared") || s.SCOMError != "" {
-			t.Errorf("after two intervals: %q, error %q", s.Warnings, s.SCOMError)
+		if s := r.p.Status(); !strings.Contains(strings.Join(s.Warnings, "\n"), "could not be compared") || s.Faults.Poll.Error != "" {
+			t.Errorf("after two intervals: %q, error %q", s.Warnings, s.Faults.Poll.Error)
 		}
 		if s := r.p.Status(); s.OverdueAt.After(time.Now()) || !s.ReconcileFails {
 			t.Error("nothing is overdue, although the open alerts were not compared")

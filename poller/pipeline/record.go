@@ -76,14 +76,15 @@ func delaySince(now, modified alert.Millis) time.Duration {
 // recordOutages records the outages of the destination and of SCOM that are still going on when the
 // pipeline stops.
 func (t *term) recordOutages(now time.Time) {
-	if s := t.sender; !s.outage.downSince.IsZero() {
+	if s := t.sender; s.outage.failedPosts > 0 {
 		s.recordOutage(now)
 	}
 	live := &t.reader.pipeline.live
 	live.mu.Lock()
-	since := live.firstFailureAt
+	pollsFail := live.status.SCOMTries > 0
+	since := live.ownStartLocked(live.faultsLocked().Poll)
 	live.mu.Unlock()
-	if !since.IsZero() {
+	if pollsFail {
 		t.reader.recordOutage(since, now)
 	}
 }

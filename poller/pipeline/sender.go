@@ -89,7 +89,7 @@ func newSender(p *Pipeline, scomClock *clock, versions *inFlight, workQueue *que
 	if fault := p.live.faults().Post; fault.IsActive() {
 		// Count the previous pipeline's failure, so that testDestination checks the destination even
 		// if no alert is waiting.
-		s.outage.failedPosts = 1
+		s.outage.untested = true
 		if fault.Settings == p.settingsChecksum {
 			s.options.FailedURLStatus = fault.URLStatus
 		}

@@ -161,7 +161,7 @@ func (s *sender) retryLedgerWrite(ctx context.Context, write func(context.Contex
 // onCommitFailed reports a failed commit that will be retried. Only the first of consecutive
 // failures is logged, even if the later ones have different texts.
 func (s *sender) onCommitFailed(err error) {
-	s.pipeline.live.setError(errorOfLedger, "the cluster does not record what was delivered: "+err.Error())
+	s.pipeline.live.setCommitError("the cluster does not record what was delivered: " + err.Error())
 	if s.commitFails {
 		return
 	}
@@ -176,5 +176,5 @@ func (s *sender) onCommitSucceeded() {
 	}
 	s.commitFails = false
 	s.log.Info("commits succeed again")
-	s.pipeline.live.setError(errorOfLedger, "")
+	s.pipeline.live.setCommitError("")
 }

@@ -78,7 +78,6 @@ func (s *sender) endPostFault() {
 		return
 	}
 	live.editFaults(func(f *ledger.Faults) { f.Post = ledger.Fault{} })
-	live.setError(errorOfDestination, "")
 	if s.pipeline.onRecovery != nil {
 		s.pipeline.onRecovery()
 	}

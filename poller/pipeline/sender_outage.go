@@ -20,11 +20,9 @@ const drainPostTimeout = time.Second
 // outageState describes the current run of failed posts, and controls their retries. The fault that
 // the status shows may last longer; see sender_faults.go.
 type outageState struct {
-	failedPosts int // consecutive posts that no endpoint accepted
-	lastStatus  int // HTTP status of the last failed post; 0 if it got no response
-	// downSince is when the outage began, or zero. It keeps its monotonic clock reading, so that
-	// setting the wall clock back does not delay the alarm.
-	downSince time.Time
+	failedPosts int  // consecutive posts that no endpoint accepted
+	lastStatus  int  // HTTP status of the last failed post; 0 if it got no response
+	untested    bool // see Status.DestinationUntested
 	// rateLimitedSince is the time of the first HTTP 429 since an event was last accepted. It is
 	// zero once no changes are waiting.
 	rateLimitedSince time.Time
@@ -33,7 +31,7 @@ type outageState struct {
 }
 
 // isDown reports whether the destination counts as down.
-func (o *outageState) isDown() bool { return o.failedPosts > 0 }
+func (o *outageState) isDown() bool { return o.failedPosts > 0 || o.untested }
 
 // isUnresponsive reports whether the destination is down and sent no response to the last post.
 func (o *outageState) isUnresponsive() bool { return o.isDown() && o.lastStatus == 0 }
@@ -108,7 +106,7 @@ func (s *sender) waitForDestination(ctx context.Context, failure *alert.Outage) 
 // try.
 func (s *sender) onOutage(failure *alert.Outage) time.Duration {
 	now := time.Now()
-	s.outage.downSince = cmp.Or(s.outage.downSince, s.outage.rateLimitedSince, now)
+	s.outage.untested = false
 	s.outage.lastStatus = failure.Status
 	text := failure.DisplayName() + " is down: " + failure.Err.Error()
 	summary := text
@@ -116,12 +114,13 @@ func (s *sender) onOutage(failure *alert.Outage) time.Duration {
 		summary = failure.DisplayName() + " " + failure.Summary
 	}
 	fault := s.recordPostFailure(ledger.Fault{
-		Since:        s.outage.downSince,
+		Since:        cmp.Or(s.outage.rateLimitedSince, now),
 		Cause:        failure.Cause,
 		HTTPStatus:   failure.Status,
 		Server:       failure.Endpoint,
 		Summary:      summary,
 		ResponseText: failure.ResponseText,
+		Error:        text,
 	})
 
 	wait := s.retryDelay(failure, now.Sub(s.outage.lastPostAt))
@@ -137,9 +136,7 @@ func (s *sender) onOutage(failure *alert.Outage) time.Duration {
 		nextTry = now.Add(max(wait, failure.RetryAfter))
 	}
 
-	s.pipeline.live.setError(errorOfDestination, text)
 	s.pipeline.live.set(func(st *Status) {
-		st.DestinationDownSince = s.outage.downSince.UTC()
 		st.DestinationTries = s.outage.failedPosts
 		st.DestinationNextTry = nextTry.UTC()
 		st.DestinationLogOn = failure.LogOn
@@ -167,17 +164,18 @@ func (s *sender) onDestinationUp() {
 
 // resumePosting ends the run of failed posts, if there is one.
 func (s *sender) resumePosting() {
+	postsFailed := s.outage.failedPosts > 0
 	s.outage.failedPosts = 0
+	s.outage.untested = false
 	s.outage.rateLimitedSince = time.Time{}
 	s.retryQueue.SetProbing(false)
 	s.pipeline.live.set(func(st *Status) {
 		st.DestinationUntested = false
-		st.DestinationDownSince = time.Time{}
 		st.DestinationTries = 0
 		st.DestinationLogOn = 0
 		st.DestinationNextTry = time.Time{}
 	})
-	if s.outage.downSince.IsZero() {
+	if !postsFailed {
 		return
 	}
 
@@ -185,7 +183,6 @@ func (s *sender) resumePosting() {
 	s.recordOutage(now)
 	s.pipeline.firing.onOutageEnded()
 	s.selfEvents.MarkRecovered(now)
-	s.outage.downSince = time.Time{}
 	s.updateGate()
 }
 
@@ -193,6 +190,6 @@ func (s *sender) resumePosting() {
 // resumes it otherwise. If the events may be at fault instead of the destination, the reader
 // continues, because posting other alerts shows which of the two it is.
 func (s *sender) updateGate() {
-	certainlyDown := !s.outage.downSince.IsZero() && !s.retryQueue.Probing()
+	certainlyDown := s.outage.failedPosts > 0 && !s.retryQueue.Probing()
 	s.gate.setShut(certainlyDown || s.retryQueueFull())
 }

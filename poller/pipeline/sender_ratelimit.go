@@ -40,7 +40,7 @@ func (p *Pipeline) reportRateLimit(s *Status, limit rateLimit) {
 	deferredEnds := int(p.live.deferredEnds.Load())
 	s.Undelivered += deferredEnds
 	switch {
-	case s.Undelivered <= s.Retrying || !s.DestinationDownSince.IsZero():
+	case s.Undelivered <= s.Retrying || s.RetriesPosts():
 	case time.Now().Before(limit.until):
 		s.RateLimitedBy = limit.label
 		s.RateLimitedSince = limit.since.UTC()
@@ -69,9 +69,8 @@ func (s *sender) waitForRateLimit(ctx context.Context, outage *alert.Outage) boo
 // that it counts as down. If the destination was already down under the previous pipeline, the
 // first 429 is enough.
 func (s *sender) isRateLimitOutage(outage *alert.Outage) bool {
-	wasDown := s.pipeline.Status().DestinationUntested
 	tooLong := time.Since(s.outage.rateLimitedSince) >= max(s.pipeline.cfg.OutageAlertAfter, 2*rateLimitGracePeriod)
-	return !outage.Paced && (wasDown || tooLong)
+	return !outage.Paced && (s.outage.untested || tooLong)
 }
 
 // endRateLimit ends the rateLimit period once its backlog is delivered, so that later changes are

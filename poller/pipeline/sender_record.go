@@ -59,9 +59,10 @@ func (s *sender) recordRejected(e *alert.Event, rejection alert.Rejection, outco
 
 // recordOutage records an outage of the destination that has lasted until now.
 func (s *sender) recordOutage(now time.Time) {
-	fault := s.pipeline.live.faults().Post
+	status := s.pipeline.Status()
+	fault := status.Faults.Post
 	s.pipeline.record.AddChange(alert.Change{
-		Version:  alert.Version{LastModified: alert.MillisOf(s.outage.downSince)},
+		Version:  alert.Version{LastModified: alert.MillisOf(now.Add(-status.OwnPart(fault)))},
 		Outcome:  alert.OutcomeDestinationDown,
 		At:       alert.MillisOf(now),
 		Endpoint: fault.Server,

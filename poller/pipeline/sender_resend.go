@@ -68,7 +68,7 @@ type resendRequest struct {
 // destination responds, ctx ends, or the pipeline stops (ErrTermOver). After a crash between the
 // response and its commit, the entry is still parked.
 func (p *Pipeline) Resend(ctx context.Context, key alert.ID) (ResendResult, error) {
-	if s := p.Status(); !s.DestinationDownSince.IsZero() {
+	if s := p.Status(); s.RetriesPosts() {
 		return ResendResult{}, fmt.Errorf("%w: %s", ErrDestinationDown, s.LastError)
 	}
 	entry, parked := p.ledger.ParkedEntry(key)

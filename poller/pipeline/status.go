@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -48,6 +49,8 @@ type Status struct {
 	// The status, the log and the alarms read it. Poll is active as soon as no other console is left
 	// to try, even if a smaller query may still succeed.
 	Faults ledger.Faults
+	// Uptime is the age of this pipeline.
+	Uptime time.Duration
 
 	// Cursor is the time, by SCOM's clock, up to which all changes are delivered.
 	Cursor alert.Millis
@@ -65,9 +68,8 @@ type Status struct {
 
 	Phase     string
 	Progress  string           // progress of the phase, such as "03:15-03:30, 12 slices left"
-	LastError string           // in plain words, the newest error that persists; empty if there is none
-	SCOMError string           // why the last query to SCOM failed; empty if it succeeded
-	SCOMFault alert.FaultClass // the class of SCOMError
+	LastError string           // in plain words, an error that persists; empty if there is none
+	SCOMFault alert.FaultClass // the class of Faults.Poll.Error
 	// SCOMTries counts the consecutive failed queries to SCOM, and DestinationTries the consecutive
 	// posts that no endpoint accepted.
 	SCOMTries, DestinationTries int
@@ -77,13 +79,10 @@ type Status struct {
 	SCOMNextTry, DestinationNextTry time.Time
 	SCOMRecovered                   time.Time // when a poll last succeeded after a failure
 
-	// The next two times count only this pipeline's own requests, so they can justify a failover.
-	// ConsolesDownSince is when polls began to fail. It is set only once that counts as an outage:
-	// every console has failed, polls have failed for scomDownDelay, or the alarm is due. One
-	// failed poll is an error, but not an outage, if another console is left.
-	ConsolesDownSince time.Time
-	// DestinationDownSince is when posts began to fail. It is set only while they are retried.
-	DestinationDownSince time.Time
+	// ConsolesDown is set once this pipeline's own failed polls count as an outage: every console
+	// has failed, polls have failed for scomDownDelay, or the alarm is due. One failed poll is an
+	// error, but not an outage, if another console is left.
+	ConsolesDown bool
 	// RateLimitedBy names the destination or endpoint whose rate limit delays the undelivered
 	// changes. RateLimitedSince is when that delay began.
 	RateLimitedBy    string
@@ -167,19 +166,20 @@ func (p *Pipeline) Status() Status {
 			s.Warnings = append(s.Warnings, text)
 		}
 	}
-	live.reportOutage(&s, p.cfg, time.Now())
+	live.reportOutage(&s, p.cfg)
 	versions := live.inFlight
 	scomClock := live.clock
 	readUpTo := live.readUpTo
-	commitError := live.errors[errorOfLedger]
+	commitError := live.commitError
 	limit := live.rateLimit
 	s.MoreWaiting = live.queueFull.Load() || !live.readOnce || readUpTo != 0 ||
-		!s.DestinationDownSince.IsZero() || s.Blocked != ""
+		s.RetriesPosts() || s.Blocked != ""
 	live.mu.Unlock()
 
 	s.Name = p.cfg.Name
 	s.Stream = p.cfg.Stream
 	s.Receiver = p.cfg.Receiver
+	s.LastError = cmp.Or(commitError, newestError(s.Faults))
 	// The counters grow while they are loaded. Load them in the reverse order of a change's path,
 	// so that none appears to be ahead of the step before it.
 	s.Flow.Accepted = live.accepted.Load()
@@ -210,7 +210,22 @@ func (p *Pipeline) Status() Status {
 }
 
 // IsSCOMDown reports whether the fault of the polls counts as an outage.
-func (s Status) IsSCOMDown() bool { return s.Faults.Poll.Inherited || !s.ConsolesDownSince.IsZero() }
+func (s Status) IsSCOMDown() bool { return s.Faults.Poll.Inherited || s.ConsolesDown }
+
+// RetriesPosts reports whether this pipeline's posts fail. Their fault may outlast the retries.
+func (s Status) RetriesPosts() bool { return s.DestinationTries > 0 }
+
+// OwnPart returns how long one of the Faults has lasted under this pipeline. Only that time can
+// justify a failover, because an earlier pipeline may have run on another node.
+func (s Status) OwnPart(fault ledger.Fault) time.Duration { return min(fault.Lasted, s.Uptime) }
+
+// newestError returns the error of the poll or the post that has failed last.
+func newestError(f ledger.Faults) string {
+	if f.Poll.LastTry.After(f.Post.LastTry) {
+		return f.Poll.Error
+	}
+	return cmp.Or(f.Post.Error, f.Poll.Error)
+}
 
 // overridePhase replaces the reader's phase if something keeps the pipeline from working.
 func (s *Status) overridePhase(commitFails bool) {

@@ -10,9 +10,11 @@ import (
 // must hold live.mu.
 func (live *liveStatus) faultsLocked() *ledger.Faults {
 	now := time.Now()
+	elapsed := now.Sub(live.faultsCountedAt)
+	live.status.Uptime += elapsed
 	for _, fault := range live.status.Faults.All() {
 		if fault.IsConfirmed() {
-			fault.Lasted += now.Sub(live.faultsCountedAt)
+			fault.Lasted += elapsed
 		}
 	}
 	live.faultsCountedAt = now
@@ -43,13 +45,19 @@ func recordFailure(fault *ledger.Fault, failure ledger.Fault) {
 	*fault = failure
 }
 
-// scomDownSinceLocked returns the time from which SCOM's outage counts towards its alarm, or zero
-// if the last poll did not fail. The outage under previous pipelines counts only once all of SCOM's
-// web consoles have failed, because this node may reach a console that the last leader could not.
-// The caller must hold live.mu.
+// ownStartLocked returns since when an active fault has lasted under this pipeline. The caller must
+// hold live.mu.
+func (live *liveStatus) ownStartLocked(fault ledger.Fault) time.Time {
+	return live.faultsCountedAt.Add(-live.status.OwnPart(fault))
+}
+
+// scomDownSinceLocked returns the time from which SCOM's outage counts towards its alarm. The outage
+// under previous pipelines counts only once all of SCOM's web consoles have failed, because this
+// node may reach a console that the last leader could not. The caller must hold live.mu.
 func (live *liveStatus) scomDownSinceLocked() time.Time {
-	if !live.allConsolesFailed || !live.status.Faults.Poll.Inherited {
-		return live.firstFailureAt
+	poll := live.faultsLocked().Poll
+	if !live.allConsolesFailed {
+		return live.ownStartLocked(poll)
 	}
-	return live.faultsCountedAt.Add(-live.status.Faults.Poll.Lasted)
+	return live.faultsCountedAt.Add(-poll.Lasted)
 }

@@ -26,19 +26,16 @@ type liveStatus struct {
 	readUpTo alert.Millis // how far SCOM has been read; zero if up to the present
 	// faultsCountedAt is when faultsLocked last updated the durations of the faults.
 	faultsCountedAt time.Time
-	// The current run of failed polls.
-	failedPolls       int       // consecutive failures
-	firstFailureAt    time.Time // when the first failed poll began, with its monotonic reading
+	// The current run of failed polls, which Status.SCOMTries counts.
 	unreadableUntil   time.Time // SCOM is known to be unreadable up to this time
 	allQueriesFailed  bool      // every console has failed, and no smaller query is left to try
 	allConsolesFailed bool      // at some point, no other console was left to try
 
-	readOnce          bool                       // a poll of this pipeline has succeeded
-	errors            [numErrorSources]string    // the current error of each source, such as errorOfSCOM
-	newestErrorSource int                        // index into errors
-	rateLimit         rateLimit                  // the latest period of waiting for a rate limit
-	warnings          map[string]string          // by the keys in warningKeys
-	blockages         [numBlockageSlots]blockage // why new alerts are not sent; one slot per kind of reason
+	readOnce    bool                       // a poll of this pipeline has succeeded
+	commitError string                     // why the last commit failed; empty if it succeeded
+	rateLimit   rateLimit                  // the latest period of waiting for a rate limit
+	warnings    map[string]string          // by the keys in warningKeys
+	blockages   [numBlockageSlots]blockage // why new alerts are not sent; one slot per kind of reason
 
 	read, posted, accepted atomic.Uint64 // for Status.Flow; updated for each alert
 	passed, filtered       atomic.Int64  // for Status.Filter
@@ -68,33 +65,11 @@ func (live *liveStatus) reportRereadInterval(d time.Duration) {
 	live.rereadInterval.Store(int64(max(d, watchInterval)))
 }
 
-// The sources of errors, which index liveStatus.errors.
-const (
-	errorOfSCOM = iota
-	errorOfDestination
-	errorOfLedger
-	numErrorSources
-)
-
-// setError sets the current error of a source. An empty text clears it.
-func (live *liveStatus) setError(source int, text string) {
+// setCommitError reports why a commit has failed. An empty text clears the error.
+func (live *liveStatus) setCommitError(text string) {
 	live.mu.Lock()
 	defer live.mu.Unlock()
-	live.setErrorLocked(source, text)
-}
-
-func (live *liveStatus) setErrorLocked(source int, text string) {
-	live.errors[source] = text
-	if text != "" {
-		live.newestErrorSource = source
-	}
-	s := &live.status
-	s.SCOMTries = live.failedPolls
-	s.SCOMError = live.errors[errorOfSCOM]
-	s.LastError = live.errors[live.newestErrorSource]
-	for _, older := range live.errors {
-		s.LastError = cmp.Or(s.LastError, older)
-	}
+	live.commitError = text
 }
 
 // scomDownDelay is how long polls may fail before that counts as an outage, even if smaller queries
@@ -119,16 +94,15 @@ func (live *liveStatus) onPollFailed(
 		Server:       f.Console,
 		Summary:      text,
 		ResponseText: f.Err.Error(),
+		Error:        text,
 	}
 	if f.Summary != "" {
 		failure.Summary = "SCOM console " + f.Console + " " + f.Summary
 	}
+	isNew = live.status.Faults.Poll.Error != text
 	recordFailure(&live.faultsLocked().Poll, failure)
 
-	live.failedPolls++
-	if live.failedPolls == 1 {
-		live.firstFailureAt = startedAt
-	}
+	live.status.SCOMTries++
 	live.unreadableUntil = time.Now()
 	if f.RetryAfter > scomDownDelay {
 		// The alarm normally waits for one more failed poll. The next poll is too far off for that,
@@ -138,30 +112,27 @@ func (live *liveStatus) onPollFailed(
 	live.allConsolesFailed = live.allConsolesFailed || f.AllConsolesFailed
 	live.allQueriesFailed = live.allQueriesFailed || f.AllConsolesFailed && !narrowed
 	live.readUpTo = readUpTo
-	isNew = live.errors[errorOfSCOM] != text
-	live.setErrorLocked(errorOfSCOM, text)
 	return isNew
 }
 
 // onPollSucceeded reports a response that was read completely. It returns when the preceding run of
 // failed polls began, or zero if there was none.
-func (live *liveStatus) onPollSucceeded(now time.Time) time.Time {
+func (live *liveStatus) onPollSucceeded(now time.Time) (since time.Time) {
 	live.mu.Lock()
 	defer live.mu.Unlock()
-	since := live.firstFailureAt
-	if live.failedPolls > 0 {
+	last := live.faultsLocked().Poll
+	if live.status.SCOMTries > 0 {
+		since = live.ownStartLocked(last)
 		live.status.SCOMRecovered = now
 	}
-	live.failedPolls = 0
-	live.firstFailureAt = time.Time{}
+	live.status.SCOMTries = 0
 	live.allQueriesFailed = false
 	live.allConsolesFailed = false
 	live.readOnce = true
-	last := live.status.Faults.Poll // its details remain for the texts about the recovery
+	// The details remain for the texts about the recovery.
 	live.status.Faults.Poll = ledger.Fault{Cause: last.Cause, Server: last.Server, Summary: last.Summary}
 	live.status.LastPoll = now.UTC()
 	live.status.Flow.Polls++
-	live.setErrorLocked(errorOfSCOM, "")
 	return since
 }
 
@@ -171,8 +142,7 @@ func (live *liveStatus) setReadUpTo(readUpTo alert.Millis) {
 	live.readUpTo = readUpTo
 }
 
-// scomDownSince returns the time from which SCOM's outage counts towards its alarm, or zero if the
-// last poll did not fail.
+// scomDownSince returns the time from which SCOM's outage counts towards its alarm.
 func (live *liveStatus) scomDownSince() time.Time {
 	live.mu.Lock()
 	defer live.mu.Unlock()
@@ -182,19 +152,18 @@ func (live *liveStatus) scomDownSince() time.Time {
 // isSCOMAlarmDue reports whether polls have failed for long enough, or often enough, to raise the
 // alarm. The caller must hold live.mu.
 func (live *liveStatus) isSCOMAlarmDue(cfg Config, now time.Time) bool {
-	tooOften := cfg.AmountOfTimeouts > 0 && live.failedPolls >= cfg.AmountOfTimeouts
-	tooLong := live.failedPolls > 0 && now.Sub(live.scomDownSinceLocked()) >= cfg.OutageAlertAfter
+	tooOften := cfg.AmountOfTimeouts > 0 && live.status.SCOMTries >= cfg.AmountOfTimeouts
+	tooLong := live.status.SCOMTries > 0 && now.Sub(live.scomDownSinceLocked()) >= cfg.OutageAlertAfter
 	return tooOften || tooLong
 }
 
 // reportOutage decides whether the failed polls count as an outage. The caller must hold live.mu.
-func (live *liveStatus) reportOutage(s *Status, cfg Config, now time.Time) {
-	if live.failedPolls == 0 {
+func (live *liveStatus) reportOutage(s *Status, cfg Config) {
+	if live.status.SCOMTries == 0 {
 		return
 	}
-	if live.allQueriesFailed || now.Sub(live.firstFailureAt) >= scomDownDelay || live.isSCOMAlarmDue(cfg, now) {
-		s.ConsolesDownSince = live.firstFailureAt.UTC()
-	}
+	s.ConsolesDown = live.allQueriesFailed || s.OwnPart(s.Faults.Poll) >= scomDownDelay ||
+		live.isSCOMAlarmDue(cfg, time.Now())
 	if !live.allConsolesFailed && !s.IsSCOMDown() { // another console may still respond
 		s.Faults.Poll.Lasted = 0
 	}
@@ -251,7 +220,7 @@ func (live *liveStatus) alarmInput(cfg Config, now time.Time) (in alarms.Input, 
 	}
 	in = alarms.Input{
 		Now:             now,
-		SCOMDownSince:   live.firstFailureAt,
+		SCOMFails:       s.SCOMTries > 0,
 		SCOMDownTooLong: live.isSCOMAlarmDue(cfg, now),
 		ReadOnce:        live.readOnce,
 	}
@@ -261,7 +230,7 @@ func (live *liveStatus) alarmInput(cfg Config, now time.Time) (in alarms.Input, 
 		Headline: alert.CauseSCOMDown.Headline(poll.Cause, poll.Server),
 		LastTry:  poll.LastTry,
 		Text: fmt.Sprintf("SCOM cannot be read since %s. No alert is lost: %s. Last error: %s",
-			human.UTC(poll.Since), advice, s.SCOMError),
+			human.UTC(poll.Since), advice, poll.Error),
 		ClearedText: "SCOM can be read again; the backlog is being delivered.",
 	}
 	in.Logon = alarms.Alarm{

@@ -114,26 +114,26 @@ func TestAFailedPollWithAnotherConsoleLeftIsNoOutage(t *testing.T) {
 				failed := time.Now()
 				r.pass(2 * time.Second)
 				s := r.p.Status()
-				if s.LastError == "" || s.SCOMError != s.LastError || !s.ConsolesDownSince.IsZero() != c.down || (s.Phase == PhaseSCOMDown) != c.down {
+				if s.LastError == "" || s.Faults.Poll.Error != s.LastError || s.ConsolesDown != c.down || (s.Phase == PhaseSCOMDown) != c.down {
 					t.Errorf("after one failed poll the status says %+v, want down: %v", s, c.down)
 				}
 				if s.Faults.Poll.IsActive() != c.alone {
 					t.Errorf("got %+v, want it active: %v", s.Faults.Poll, c.alone)
 				}
 				r.pass(scomDownDelay)
-				if s := r.p.Status(); s.ConsolesDownSince.IsZero() || s.Phase != PhaseSCOMDown {
+				if s := r.p.Status(); !s.ConsolesDown || s.Phase != PhaseSCOMDown {
 					t.Errorf("after %v of failed polls the status says %+v", scomDownDelay, s)
 				}
 				r.wantOwn()             // not yet
 				r.pass(5 * time.Minute) // longer than OutageAlertAfter
 				s = r.p.Status()
-				if since := s.ConsolesDownSince; since.Before(failed) || since.After(failed.Add(2*time.Second)) || since.Location() != time.UTC {
+				if since := s.Faults.Poll.Since; since.Before(failed) || since.After(failed.Add(2*time.Second)) || since.Location() != time.UTC {
 					t.Errorf("after six minutes down since %v, want the first failure, at %v", since, failed)
 				}
 				r.wantOwn("scom-outage 5")
 				r.scom.setFault(nil)
 				r.pass(time.Minute)
-				if s := r.p.Status(); !s.ConsolesDownSince.IsZero() || s.Faults.Poll.IsActive() || s.SCOMError != "" || s.LastError != "" {
+				if s := r.p.Status(); s.ConsolesDown || s.Faults.Poll.IsActive() || s.Faults.Poll.Error != "" || s.LastError != "" {
 					t.Errorf("afterwards the status says %+v", s)
 				}
 				r.end()
@@ -148,7 +148,7 @@ func TestATimeOutThatCannotBeNarrowedIsAnOutage(t *testing.T) {
 		r.scom.setFault(faultAll(alert.FaultTimeout)) // not even the date
 		r.begin()
 		r.pass(time.Second)
-		if s := r.p.Status(); s.ConsolesDownSince.IsZero() {
+		if s := r.p.Status(); !s.ConsolesDown {
 			t.Errorf("the status says %+v", s)
 		}
 		r.end()
@@ -157,14 +157,14 @@ func TestATimeOutThatCannotBeNarrowedIsAnOutage(t *testing.T) {
 
 // A wall clock that is set back must not delay the alarm: what is counted from keeps its monotonic reading.
 func TestOutagesAreCountedByTheMonotonicClock(t *testing.T) {
-	var live liveStatus
 	now := time.Now()
+	live := liveStatus{faultsCountedAt: now}
 	live.onPollFailed(&alert.Fault{AllConsolesFailed: true, Err: errors.New("switched off")}, now, 0, false)
-	if since := live.scomDownSince(); since != now {
-		t.Errorf("counted from %v, want %v", since, now)
+	if since := live.scomDownSince(); since == since.Round(0) {
+		t.Errorf("counted from %v, want a monotonic reading", since)
 	}
-	if since := live.onPollSucceeded(now.Add(time.Minute)); since != now {
-		t.Errorf("the outage began at %v, want %v", since, now)
+	if since := live.onPollSucceeded(now.Add(time.Minute)); since == since.Round(0) {
+		t.Errorf("the outage began at %v, want a monotonic reading", since)
 	}
 }
 
@@ -176,7 +176,7 @@ func TestSCOMAndLAMKeepTheirOwnErrors(t *testing.T) {
 		want := func(when, scom, lam, last string) {
 			t.Helper()
 			s := r.p.Status()
-			for _, c := range []struct{ what, got, want string }{{"SCOMError", s.SCOMError, scom},
+			for _, c := range []struct{ what, got, want string }{{"Poll.Error", s.Faults.Poll.Error, scom},
 				{"LAMBrief", s.Faults.Post.Summary, lam}, {"LastError", s.LastError, last}} {
 				if (c.got == "") != (c.want == "") || !strings.Contains(c.got, c.want) {
 					t.Errorf("%s: %s is %q, want %q", when, c.what, c.got, c.want)

@@ -45,7 +45,7 @@ func TestTrySCOMEndsThePauseAfterAFailureAndNoOther(t *testing.T) {
 		r.scom.setFault(nil)
 		r.p.TrySCOM()
 		r.pass(time.Second)
-		if s := r.p.Status(); !s.SCOMNextTry.IsZero() || s.SCOMError != "" || r.p.TrySCOM() {
+		if s := r.p.Status(); !s.SCOMNextTry.IsZero() || s.Faults.Poll.Error != "" || r.p.TrySCOM() {
 			t.Errorf("SCOM answers again, and the status says %+v", s)
 		}
 		r.end()

@@ -154,7 +154,7 @@ func TestClosesOfUnknownTicketsStopNoOtherAlert(t *testing.T) {
 			h.with(func() { clear(h.open) })
 			r.setRange(0, 60, alert.StateClosed)
 			r.pass(2 * time.Minute)
-			if s := r.p.Status(); s.Retrying != 60 || !s.DestinationDownSince.IsZero() {
+			if s := r.p.Status(); s.Retrying != 60 || s.RetriesPosts() {
 				r.t.Errorf("got %d set aside and error %q, want 60 and no outage", s.Retrying, s.LastError)
 			}
 			r.setRange(60, 80, 0)
@@ -205,7 +205,7 @@ func TestAWebhooksOutageParksNothing(t *testing.T) {
 			}
 			r.setRange(5, 5+waiting, 0)
 			r.pass(6 * time.Minute)
-			if s := r.p.Status(); time.Since(s.DestinationDownSince) < 5*time.Minute || s.Faults.Post.Cause != cause.ForNonLAM() ||
+			if s := r.p.Status(); !s.RetriesPosts() || s.Faults.Post.Lasted < 5*time.Minute || s.Faults.Post.Cause != cause.ForNonLAM() ||
 				s.Blocked != "" || s.DestinationTries > 80 {
 				r.t.Errorf("got %+v, want one outage with the cause %q", s, cause)
 			}
@@ -278,7 +278,7 @@ func TestAWebhooksOutageEndsWhenOnlyAnOwnEventHadFailed(t *testing.T) {
 		h.status = http.StatusServiceUnavailable
 		r.begin()
 		r.pass(time.Minute)
-		if r.p.Status().DestinationDownSince.IsZero() {
+		if !r.p.Status().RetriesPosts() {
 			r.t.Error("got no outage")
 		}
 		over.Store(true)
@@ -394,7 +394,7 @@ func TestA404ToAnEventIsAnOutage(t *testing.T) {
 		r.setRange(0, 5, alert.StateClosed)
 		r.begin()
 		r.pass(time.Minute)
-		if s := r.p.Status(); s.DestinationDownSince.IsZero() || s.Retrying > 0 || s.Undelivered != 5 {
+		if s := r.p.Status(); !s.RetriesPosts() || s.Retrying > 0 || s.Undelivered != 5 {
 			r.t.Errorf("got %d set aside, %d undelivered and error %q, want an outage in which 5 wait", s.Retrying, s.Undelivered, s.LastError)
 		}
 	})

@@ -109,7 +109,7 @@ func (p *Prober) probeLeader(ctx context.Context) (readiness Readiness, inOutage
 
 // hasOutage reports whether the pipeline's consoles or its destination are down.
 func hasOutage(s pipeline.Status) bool {
-	return !s.ConsolesDownSince.IsZero() || !s.DestinationDownSince.IsZero()
+	return s.ConsolesDown || s.RetriesPosts()
 }
 
 // probeCache holds the result of this node's latest probe, and lets only one probe run at

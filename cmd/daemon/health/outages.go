@@ -109,7 +109,7 @@ func isWorkingState(state string) bool { return state == "ok" || state == "reach
 func firstPollFindings(p pipeline.Status, lastResponse time.Time) []finding {
 	began := p.Filter.Since
 	hasResult := !p.LastPoll.IsZero() || !p.LastSent.IsZero() || p.Faults.Poll.IsActive() ||
-		!p.DestinationDownSince.IsZero() || p.Blocked != ""
+		p.RetriesPosts() || p.Blocked != ""
 	if hasResult || began.IsZero() {
 		return nil
 	}

@@ -114,7 +114,7 @@ func consoleFeatures(c scom.ConsoleStatus) *v1.ConsoleFeatures {
 func nextTries(pipes []Pipeline, rejected []scom.RejectedAccount) []v1.NextTry {
 	out := []v1.NextTry{}
 	for _, p := range pipes {
-		if fault := p.Faults.Post; !p.DestinationDownSince.IsZero() {
+		if fault := p.Faults.Post; p.RetriesPosts() {
 			// An endpoint that returns an HTTP status already has an open port.
 			watched := fault.HTTPStatus == 0 && p.PortWatched
 			next := v1.NextTry{What: v1.TryLAM, Name: fault.Server, Pipeline: p.Name, At: p.DestinationNextTry,

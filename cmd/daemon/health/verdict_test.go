@@ -26,7 +26,7 @@ func TestVerdictSaysOnlyWhatIsSo(t *testing.T) {
 	sending.LastSent = time.Now()
 	late, down := sending, pipe
 	late.Phase = pipeline.PhaseCatchingUp
-	down.ConsolesDownSince = time.Now()
+	down.ConsolesDown = true
 	first := pipe
 	first.Faults.Poll = faultSince(time.Now(), "")
 	late.Faults = first.Faults
@@ -68,9 +68,9 @@ func TestVerdictSaysOnlyWhatIsSo(t *testing.T) {
 func TestBothSidesAreNamedWhenBothAreAway(t *testing.T) {
 	since := time.Now().Add(-time.Minute)
 	away := pipeline.Status{
-		Name:              "alerts/default",
-		Faults:            ledger.Faults{Poll: faultSince(since, "SCOM cannot be reached."), Post: faultSince(since, "LAM lam1 cannot be reached.")},
-		ConsolesDownSince: since,
+		Name:         "alerts/default",
+		Faults:       ledger.Faults{Poll: faultSince(since, "SCOM cannot be reached."), Post: faultSince(since, "LAM lam1 cannot be reached.")},
+		ConsolesDown: true,
 	}
 	in := verdictInput{Snapshot: Snapshot{View: cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t)}}, main: []pipeline.Status{away}}
 	got := New(since).verdict(&v1.Status{Node: "a", Store: v1.Store{FreeBytes: -1}}, in).Text

@@ -168,7 +168,7 @@ func tryDestination(ctx context.Context, p *pipeline.Pipeline) tryResponse {
 	if !before.Faults.Destination().IsActive() {
 		return tryResponse{}
 	}
-	if before.DestinationDownSince.IsZero() {
+	if !before.RetriesPosts() {
 		name := v1.Pipeline{Name: before.Name}.Destination()
 		return tryResponse{Text: "Destination " + name + " has failed, but no alert waits for it. To test it, send one with the command send."}
 	}

@@ -101,7 +101,7 @@ func scomDown(cause alert.Cause, pipelines ...int) func(*health.Snapshot, time.T
 	return func(in *health.Snapshot, began time.Time) {
 		for _, i := range pipelines {
 			p := &in.Pipelines[i]
-			p.ConsolesDownSince = began
+			p.ConsolesDown = true
 			p.Faults.Poll = ledger.Fault{Since: began, Lasted: time.Second, Cause: cause, Server: "scom1", Summary: "scom1 fails"}
 		}
 	}
