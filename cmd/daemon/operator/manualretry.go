@@ -168,6 +168,9 @@ func tryDestination(ctx context.Context, p *pipeline.Pipeline) tryResponse {
 	if !before.Faults.Destination().IsActive() {
 		return tryResponse{}
 	}
+	if !before.RetriesPosts() && before.Retrying > 0 {
+		return tryResponse{Text: before.Rejected[0].Summary + ". The alert is retried automatically."}
+	}
 	if !before.RetriesPosts() {
 		name := v1.Pipeline{Name: before.Name}.Destination()
 		return tryResponse{Text: "Destination " + name + " has failed, but no alert waits for it. To test it, send one with the command send."}
