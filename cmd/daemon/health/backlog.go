@@ -39,11 +39,7 @@ func (m *Monitor) backlogFindings(in verdictInput) []finding {
 		isOverdue := hasPassed(deadline) || hasPassed(p.OverdueAt)
 		switch {
 		case p.RateLimitedBy != "" && (throttled || isOverdue):
-			f := finding{
-				Key:             Key{Area: AreaOther, Cause: rateLimitCause(p), Subject: p.Name},
-				level:           v1.Degraded,
-				stillDelivering: true,
-			}
+			f := minorFinding(Key{Area: AreaOther, Cause: rateLimitCause(p), Subject: p.Name})
 			f.server = p.RateLimitedBy
 			f.destination = destinationLabel(p)
 			out = append(out, f.withWording(wording.Facts{Detail: backlogText(p)}))
@@ -51,12 +47,8 @@ func (m *Monitor) backlogFindings(in verdictInput) []finding {
 		case p.Starting && !p.ReconcileFails && !now.Before(deadline) && !isPastDeadline(p.OverdueAt, now):
 			out = append(out, firstReadFinding(p))
 		case hasPassed(deadline), p.Starting && deadline.IsZero():
-			f := finding{
-				Key:             Key{Area: AreaOther, Cause: alert.CauseOverdue, Subject: p.Name},
-				level:           v1.Degraded,
-				stillDelivering: true,
-				destination:     destinationLabel(p),
-			}
+			f := minorFinding(Key{Area: AreaOther, Cause: alert.CauseOverdue, Subject: p.Name})
+			f.destination = destinationLabel(p)
 			out = append(out, f.withWording(wording.Facts{Detail: delayText(p)}))
 		}
 	}

@@ -68,12 +68,8 @@ func (in *Snapshot) httpsFindings() []finding {
 	for _, c := range in.Certificates {
 		if hasPassed(c.HTTPSExpiresAt) {
 			c.ExpiresAt = c.HTTPSExpiresAt
-			f := finding{
-				Key:             Key{Cause: alert.CauseHTTPSExpired},
-				level:           v1.Degraded,
-				since:           c.ExpiresAt,
-				stillDelivering: true,
-			}
+			f := minorFinding(Key{Cause: alert.CauseHTTPSExpired})
+			f.since = c.ExpiresAt
 			return []finding{f.withWording(wording.Facts{
 				Node:   in.Node.NodeID,
 				Detail: c.expiryText(time.Now()),

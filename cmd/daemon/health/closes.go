@@ -27,31 +27,19 @@ func closeFindings(s *v1.Status, in verdictInput) []finding {
 
 	for _, back := range in.SyncBacks {
 		if back.Cause == alert.CauseSyncBackFindsNothing {
-			f := finding{
-				Key:             Key{Cause: back.Cause, Subject: back.Destination},
-				level:           v1.Degraded,
-				stillDelivering: true,
-				alsoWarning:     true,
-			}
+			f := minorFinding(Key{Cause: back.Cause, Subject: back.Destination})
+			f.alsoWarning = true
 			out = append(out, f.withWording(wording.Facts{}))
 		} else if back.Fault != "" {
-			f := finding{
-				Key:             Key{Cause: alert.CauseSyncBack, Subject: back.Destination},
-				level:           v1.Degraded,
-				since:           back.Since,
-				stillDelivering: true,
-				alsoWarning:     true,
-			}
+			f := minorFinding(Key{Cause: alert.CauseSyncBack, Subject: back.Destination})
+			f.since = back.Since
+			f.alsoWarning = true
 			f.reason = back.Cause
 			out = append(out, f.withWording(wording.Facts{Detail: back.Fault}))
 		}
 		if b := s.SyncBackOf(back.Destination); b != nil && b.Undecided > 0 {
-			f := finding{
-				Key:             Key{Cause: alert.CauseEndedButOpenInSCOM, Subject: b.Destination},
-				level:           v1.Degraded,
-				stillDelivering: true,
-				alsoWarning:     true,
-			}
+			f := minorFinding(Key{Cause: alert.CauseEndedButOpenInSCOM, Subject: b.Destination})
+			f.alsoWarning = true
 			e := b.EndedAlerts[0]
 			latest := "The latest is " + e.Alert + ": " + strings.TrimSuffix(e.Why, ".") + "."
 			out = append(out, f.withWording(wording.Facts{Count: b.Undecided, Detail: latest}))
@@ -59,7 +47,7 @@ func closeFindings(s *v1.Status, in verdictInput) []finding {
 	}
 
 	if s.Refused.Count > 0 {
-		f := finding{Key: Key{Cause: alert.CauseClosesRejected}, level: v1.Degraded, stillDelivering: true}
+		f := minorFinding(Key{Cause: alert.CauseClosesRejected})
 		out = append(out, f.withWording(wording.Facts{Count: s.Refused.Count}))
 	}
 	return out
@@ -72,12 +60,8 @@ func (in *Snapshot) senderFindings(hasLAM bool) []finding {
 		return nil
 	}
 	s := in.RejectedSenders[i]
-	f := finding{
-		Key:             Key{Cause: alert.CauseSenderBlocked},
-		level:           v1.Degraded,
-		stillDelivering: true,
-		alsoWarning:     true,
-	}
+	f := minorFinding(Key{Cause: alert.CauseSenderBlocked})
+	f.alsoWarning = true
 	facts := wording.Facts{Server: s.Address, Count: s.Count, Detail: s.Cause.Words(), Node: s.Node}
 	f = f.withWording(facts)
 	if !hasLAM {
@@ -96,11 +80,7 @@ func (in *Snapshot) lostCloseFindings() []finding {
 	for _, id := range in.LostCloses[:min(3, len(in.LostCloses))] {
 		latest = append(latest, id.String())
 	}
-	f := finding{
-		Key:             Key{Cause: alert.CauseClosesLost},
-		level:           v1.Degraded,
-		stillDelivering: true,
-		alsoWarning:     true,
-	}
+	f := minorFinding(Key{Cause: alert.CauseClosesLost})
+	f.alsoWarning = true
 	return []finding{f.withWording(wording.Facts{Count: len(in.LostCloses), Detail: strings.Join(latest, ", ")})}
 }

@@ -18,7 +18,7 @@ func (m *Monitor) collectFindings(s *v1.Status, in verdictInput) []finding {
 	out := storeFindings(s, in)
 	out = append(out, flapFindings(in.View, in.Node)...)
 	out = append(out, in.membershipFindings()...)
-	out = append(out, m.cutOff.findings(in)...)
+	out = append(out, in.cutOffFindings()...)
 	out = append(out, m.leadershipFindings(s, in)...)
 	if in.SettingsErr != nil {
 		out = append(out, localNotReadyFinding(in.SettingsErr))
@@ -46,6 +46,7 @@ func (m *Monitor) collectFindings(s *v1.Status, in verdictInput) []finding {
 	out = append(out, in.lostCloseFindings()...)
 	out = append(out, maintenanceFindings(in.View)...)
 	out = append(out, in.editedFileFindings()...)
+	out = append(out, linkFindings(s, in.View)...)
 	if loss := in.View.Loss; loss.Text != "" { // last, so that it hides no current fault; it is also a warning
 		f := finding{Key: Key{Cause: alert.CauseStateLost}, level: v1.Degraded, loggedElsewhere: true} // the cluster logs it
 		out = append(out, f.withWording(wording.Facts{Detail: human.Sentence(loss.Text), Advice: loss.Remedy}))
@@ -148,6 +149,11 @@ func (f *finding) addURLLogField(s *v1.Status) {
 	}
 }
 
+// pipelineFinding returns a worded finding of level Degraded about one pipeline.
+func pipelineFinding(p pipeline.Status, cause alert.Cause, facts wording.Facts) finding {
+	return degradedFinding(Key{Area: AreaOther, Cause: cause, Subject: p.Name}, facts)
+}
+
 func pipelineFindings(p pipeline.Status) []finding {
 	var out []finding
 	if p.Blocked != "" {
@@ -158,22 +164,14 @@ func pipelineFindings(p pipeline.Status) []finding {
 	out = append(out, outageFindings(p)...)
 
 	if p.Vanished > 0 {
-		out = append(out, degradedFinding(Key{
-			Area:    AreaOther,
-			Cause:   alert.CauseVanished,
-			Subject: p.Name,
-		}, wording.Facts{Count: p.Vanished}))
+		out = append(out, pipelineFinding(p, alert.CauseVanished, wording.Facts{Count: p.Vanished}))
 	}
 	if l := p.Lookups; l.LongestWait >= maxRoutineDelay {
 		facts := wording.Facts{Count: len(l.Waiting), Sent: l.SentWithout, Alert: l.Example.String(), Detail: l.Error}
-		out = append(out, degradedFinding(Key{Area: AreaOther, Cause: alert.CauseLookupsDelayed, Subject: p.Name}, facts))
+		out = append(out, pipelineFinding(p, alert.CauseLookupsDelayed, facts))
 	}
 	if p.Unrepeated > 0 {
-		out = append(out, degradedFinding(Key{
-			Area:    AreaOther,
-			Cause:   alert.CauseUnrepeated,
-			Subject: p.Name,
-		}, wording.Facts{Count: p.Unrepeated, Receiver: p.Receiver}))
+		out = append(out, pipelineFinding(p, alert.CauseUnrepeated, wording.Facts{Count: p.Unrepeated, Receiver: p.Receiver}))
 	}
 	out = append(out, missingGroupFindings(p)...)
 	return append(out, unknownHostFindings(p)...)

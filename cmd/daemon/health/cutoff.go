@@ -1,7 +1,7 @@
 package health
 
 import (
-	"time"
+	"slices"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
@@ -10,56 +10,33 @@ import (
 	"scomconnector/poller/kit/wording"
 )
 
-// cutOffDetector tracks since when this node cannot connect to the leader. It is zero while the
-// node can.
-type cutOffDetector struct {
-	leader string
-	since  time.Time
+func cutOffKey(leader string) Key {
+	return Key{Area: AreaNode, Cause: alert.CauseLeaderUnreachable, Subject: leader}
 }
 
-// check updates c from the view, and reports whether this node has been cut off for longer than a
-// change of leader takes. A lost leader stays in the view for some seconds, or until its etcd lease
-// ends, and that is no fault of this node.
-func (c *cutOffDetector) check(v cluster.View, h cluster.Health) (stall cluster.Stall, isCutOff bool) {
-	leader, _ := v.Member(v.Leader)
+// cutOffFindings reports that this node cannot connect to the leader.
+func (in *Snapshot) cutOffFindings() []finding {
+	leader, _ := in.View.Member(in.View.Leader)
 	if leader.Unreachable.Cause == "" {
-		*c = cutOffDetector{}
-		return stall, false
+		return nil
 	}
-
-	if c.leader != v.Leader {
-		*c = cutOffDetector{leader: v.Leader, since: time.Now()}
+	stall := leader.Unreachable.LeaderStall(leader.NodeID)
+	f := finding{
+		Key:      cutOffKey(leader.NodeID),
+		dedupKey: dedupKey{server: leader.NodeID, link: leader.Unreachable.Cause},
+		level:    v1.Degraded,
+		// A lost leader stays in the view for some seconds, or until its etcd lease ends, and that is
+		// no fault of this node.
+		grace:          max(gracePeriod, in.Cluster.Lease.TTL+gracePeriod/2),
+		notReadyReason: stall.Text,
 	}
-	if time.Since(c.since) < max(gracePeriod, h.Lease.TTL+gracePeriod/2) {
-		return stall, false
-	}
-
-	stall = leader.Unreachable.LeaderStall(v.Leader)
-	stall.Since = c.since
-	return stall, true
+	return []finding{f.withWording(wording.Facts{Detail: human.Sentence(stall.Text), Advice: stall.Remedy})}
 }
 
 // CheckCutOff reports whether, and why, this node has been unable to connect to its leader for
 // longer than a change of leader takes.
-func (m *Monitor) CheckCutOff(v cluster.View, h cluster.Health) (stall cluster.Stall, isCutOff bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.cutOff.check(v, h)
-}
-
-func (c *cutOffDetector) findings(in verdictInput) []finding {
-	stall, isCutOff := c.check(in.View, in.Cluster)
-	if !isCutOff {
-		return nil
-	}
-	f := finding{
-		Key:            Key{Area: AreaNode, Cause: alert.CauseLeaderUnreachable},
-		level:          v1.Degraded,
-		since:          stall.Since,
-		notReadyReason: stall.Text,
-	}
-	leader, _ := in.View.Member(c.leader)
-	f.server = c.leader
-	f.link = leader.Unreachable.Cause
-	return []finding{f.withWording(wording.Facts{Detail: human.Sentence(stall.Text), Advice: stall.Remedy})}
+func (m *Monitor) CheckCutOff(v cluster.View) (stall cluster.Stall, isCutOff bool) {
+	leader, _ := v.Member(v.Leader)
+	hasLasted := slices.ContainsFunc(m.Assessment().findings, func(f finding) bool { return f.Key == cutOffKey(v.Leader) })
+	return leader.Unreachable.LeaderStall(v.Leader), hasLasted && leader.Unreachable.Cause != ""
 }

@@ -36,7 +36,9 @@ func TestOnlyALastingFaultCutsANodeOff(t *testing.T) {
 					}
 					view := cluster.View{NodeID: "c", Leader: p.leader, Members: []cluster.MemberView{away}}
 					for range p.seconds {
-						if _, is := m.CheckCutOff(view, cluster.Health{Lease: cluster.Lease{TTL: c.lease}}); is {
+						in := Snapshot{View: view, Cluster: cluster.Health{Lease: cluster.Lease{TTL: c.lease}}}
+						m.assessment.findings = m.firstSeen.date(time.Now(), in.cutOffFindings())
+						if _, is := m.CheckCutOff(view); is {
 							got++
 						}
 						time.Sleep(time.Second)

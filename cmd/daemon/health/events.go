@@ -73,11 +73,7 @@ func eventFindings(events, alerts []pipeline.Status) []finding {
 		}
 
 		if p.Blocked != "" {
-			f := finding{
-				Key:             Key{Area: AreaOther, Cause: alert.CauseEventsBlocked, Subject: p.Name},
-				level:           v1.Degraded,
-				stillDelivering: true,
-			}
+			f := minorFinding(Key{Area: AreaOther, Cause: alert.CauseEventsBlocked, Subject: p.Name})
 			f.reason = p.BlockedCause
 			out = append(out, f.withWording(wording.Facts{Detail: human.Sentence(p.Blocked), Advice: p.BlockedRemedy}))
 		}

@@ -80,6 +80,7 @@ type finding struct {
 	grace           time.Duration // how long the finding must last before it counts
 	stillDelivering bool          // alerts are delivered nevertheless
 	loggedElsewhere bool          // FindingLogger skips it, usually because another line or node reports it
+	onlyLogged      bool          // the status leaves it out
 	alsoWarning     bool          // show it as a warning if another finding is the verdict
 	tries           int           // failed attempts so far
 	logFields       []any         // keys and values for the log, such as a server's response
@@ -163,6 +164,11 @@ func (f finding) withWording(facts wording.Facts) finding {
 // degradedFinding returns a worded finding of level Degraded.
 func degradedFinding(key Key, facts wording.Facts) finding {
 	return finding{Key: key, level: v1.Degraded}.withWording(facts)
+}
+
+// minorFinding returns a finding of level Degraded that does not stop delivery, without its texts.
+func minorFinding(key Key) finding {
+	return finding{Key: key, level: v1.Degraded, stillDelivering: true}
 }
 
 // explanation returns the finding's text. It adds the headline if the level is OK, or a note if

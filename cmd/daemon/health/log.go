@@ -159,7 +159,6 @@ func (l *FindingLogger) inherit(now time.Time, outages []finding) {
 				finding:        f,
 				active:         true,
 				lastLine:       lineActive,
-				beganAt:        f.since,
 				changedAt:      now,
 				loggedAt:       now,
 				loggedVariants: map[faultVariant]time.Time{},
@@ -224,8 +223,8 @@ func (l *FindingLogger) track(now time.Time, f finding) {
 		fault.occurrences++
 	}
 	fault.setActive(now, true)
-	if f.since.Before(fault.beganAt) || fault.lastLine != lineActive {
-		fault.beganAt = f.since
+	if fault.lastLine == lineActive { // a gap that was too short to log does not divide the fault
+		f.since = earlier(f.since, fault.since)
 	}
 
 	if variant := (faultVariant{level: f.level, cause: f.Cause, dedupKey: f.dedupKey}); variant != fault.variant {
@@ -299,7 +298,7 @@ func (l *FindingLogger) logFault(now time.Time, fault *trackedFault, kind lineKi
 	default:
 		fields := occurrenceLogFields(fault.occurrences)
 		if fault.inherited {
-			fields = append(fields, "since", fault.beganAt.UTC().Format(time.RFC3339))
+			fields = append(fields, "since", fault.since.UTC().Format(time.RFC3339))
 		}
 		l.write(v1.OK, l.recoveryLine(fault, assessment), fields)
 	}
@@ -318,7 +317,7 @@ func isStopped(assessment Assessment) bool {
 // recoveryLine returns the log line for the end of a fault. If that line also reports the healthy
 // state, it marks the state as logged.
 func (l *FindingLogger) recoveryLine(fault *trackedFault, assessment Assessment) string {
-	lasted := fault.changedAt.Sub(fault.beganAt).Round(time.Second).String()
+	lasted := fault.changedAt.Sub(fault.since).Round(time.Second).String()
 	if fault.Key == noLeaderKey {
 		if !assessment.leading {
 			l.healthy.loggedCause = assessment.healthy.faultKey() // the line also names the leader

@@ -15,7 +15,6 @@ type trackedFault struct {
 	seen      bool // found by the current call of Observe
 	active    bool
 	lastLine  lineKind
-	beganAt   time.Time
 	changedAt time.Time // when active last changed
 	// Longest completed period for each value of active, since the last quiet period.
 	maxDuration       map[bool]time.Duration
@@ -64,7 +63,7 @@ func (t *trackedFault) loggedRecently(now time.Time) bool {
 // activeLine returns the log line for an active fault, worded like the verdict.
 func (t *trackedFault) activeLine(assessment Assessment) string {
 	f := t.forLog(assessment)
-	return v1.Verdict{Text: verdictText(f, t.beganAt), Do: f.remedy}.Sentence()
+	return v1.Verdict{Text: verdictText(f), Do: f.remedy}.Sentence()
 }
 
 // flappingLine returns the log line for a fault that keeps recurring.

@@ -368,7 +368,7 @@ func TestATimeIsSaidOnceWhereTheZoneIsUTC(t *testing.T) {
 		time.FixedZone("India", 19_800): fmt.Sprintf("%s India (%s UTC)", now.UTC().Add(330*time.Minute).Format("15:04"), now.UTC().Format("15:04")),
 	} {
 		time.Local = zone
-		if got := verdictText(finding{level: v1.Stopped, text: "x"}, now); got != wording.NotDelivering.Fill(wording.Facts{Time: want, Detail: "x"}) {
+		if got := verdictText(finding{level: v1.Stopped, text: "x", since: now}); got != wording.NotDelivering.Fill(wording.Facts{Time: want, Detail: "x"}) {
 			t.Errorf("%s: got %q, want %q", zone, got, want)
 		}
 	}

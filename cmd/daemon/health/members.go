@@ -32,12 +32,8 @@ func spareFindings(s *v1.Status, endpoints []Endpoint) []finding {
 	var out []finding
 	for _, c := range s.SCOM {
 		if c.State == "failing" && !c.InUse {
-			f := finding{
-				Key:             Key{Area: AreaSCOM, Cause: alert.CauseSpareConsoleDown, Subject: c.Name},
-				level:           v1.Degraded,
-				stillDelivering: true,
-				logFields:       responseLogFields(c.LastError),
-			}
+			f := minorFinding(Key{Area: AreaSCOM, Cause: alert.CauseSpareConsoleDown, Subject: c.Name})
+			f.logFields = responseLogFields(c.LastError)
 			f.reason = alert.Cause(c.Cause)
 			f.server = c.Name
 			if f.reason == alert.CauseOtherManagementGroup || f.reason == alert.CauseManagementGroupUnverified {
@@ -55,11 +51,7 @@ func spareFindings(s *v1.Status, endpoints []Endpoint) []finding {
 		if l.State != "failing" || l.InUse {
 			continue
 		}
-		f := finding{
-			Key:             Key{Area: AreaDestination, Cause: alert.CauseSpareEndpointDown, Subject: l.Name},
-			level:           v1.Degraded,
-			stillDelivering: true,
-		}
+		f := minorFinding(Key{Area: AreaDestination, Cause: alert.CauseSpareEndpointDown, Subject: l.Name})
 		f.server = l.Name
 		f.destination = lamDestinationLabel(l.Destination)
 		if i := slices.IndexFunc(endpoints, func(o Endpoint) bool {
@@ -110,7 +102,7 @@ func etcdFindings(s *v1.Status, endpoints []cluster.EtcdEndpoint) []finding {
 // memberFinding returns the leader's finding about a member that is unavailable or has no vote. For
 // a pair, its text includes the effect of a second loss.
 func memberFinding(m v1.Member, isPair, usesEtcd bool) []finding {
-	f := finding{Key: Key{Subject: m.Node}, level: v1.Degraded, stillDelivering: true}
+	f := minorFinding(Key{Subject: m.Node})
 	isRaftPair := isPair && !usesEtcd
 	wasDroppedFromPair := isRaftPair && !m.Voter && m.Fault != ""
 	switch {
@@ -166,9 +158,10 @@ func linkFindings(s *v1.Status, v cluster.View) []finding {
 			continue
 		}
 		f := finding{
-			Key:       Key{Area: AreaNode, Cause: alert.CauseLinkDown, Subject: m.Node},
-			level:     v1.Degraded,
-			logFields: responseLogFields(m.Fault),
+			Key:        Key{Area: AreaNode, Cause: alert.CauseLinkDown, Subject: m.Node},
+			level:      v1.Degraded,
+			onlyLogged: true,
+			logFields:  responseLogFields(m.Fault),
 		}
 		out = append(out, f.withWording(wording.Facts{Node: labelWithRole(m)}))
 	}

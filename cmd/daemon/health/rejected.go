@@ -94,14 +94,14 @@ func rejectionFindings(s *v1.Status, st *state.State, leading bool) []finding {
 	if leading && len(s.SetAside.Oldest) > 0 {
 		r := s.SetAside.Oldest[0]
 		n := countRetriedAlerts(s.SetAside)
-		f := finding{Key: Key{Cause: alert.CauseRetrying}, level: v1.Degraded, stillDelivering: true}
+		f := minorFinding(Key{Cause: alert.CauseRetrying})
 		f.logFields = []any{"alert", r.Alert, "name", r.Name, "host", r.Host, "reason", r.Reason, "said",
 			r.Answer, "do", r.Do}
 		out = append(out, f.withWording(wording.Facts{Count: n, Alert: r.Title(), Detail: r.Reason, Advice: r.Do}))
 	}
 	if n := s.Parked.Count; n > 0 {
 		e := s.Parked.Newest[0]
-		f := finding{Key: Key{Cause: alert.CauseParked}, level: v1.Degraded, stillDelivering: true}
+		f := minorFinding(Key{Cause: alert.CauseParked})
 		f.logFields = []any{
 			"count", n, "alert", e.Alert, "name", e.Name, "host", e.Host, "reason", e.Reason, "lam",
 			e.LAM, "status", e.Status, "said", e.Answer, "key", e.Key,

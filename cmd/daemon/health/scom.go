@@ -24,11 +24,8 @@ func missingGroupFindings(p pipeline.Status) []finding {
 	if p.MissingGroups == "" {
 		return nil
 	}
-	return []finding{degradedFinding(Key{
-		Area:    AreaOther,
-		Cause:   alert.CauseGroupsMissing,
-		Subject: p.Name,
-	}, wording.Facts{Detail: p.MissingGroups, Receiver: destinationOf(p.Name)})}
+	facts := wording.Facts{Detail: p.MissingGroups, Receiver: destinationOf(p.Name)}
+	return []finding{pipelineFinding(p, alert.CauseGroupsMissing, facts)}
 }
 
 // unknownHostFindings reports a pipeline that selects alerts by server, and cannot determine the
@@ -36,11 +33,7 @@ func missingGroupFindings(p pipeline.Status) []finding {
 func unknownHostFindings(p pipeline.Status) (out []finding) {
 	add := func(cause alert.Cause, fault string) {
 		if fault != "" {
-			out = append(out, degradedFinding(Key{
-				Area:    AreaOther,
-				Cause:   cause,
-				Subject: p.Name,
-			}, wording.Facts{Detail: fault, Receiver: destinationOf(p.Name)}))
+			out = append(out, pipelineFinding(p, cause, wording.Facts{Detail: fault, Receiver: destinationOf(p.Name)}))
 		}
 	}
 	add(alert.CauseNoWatchers, p.HostStatus.WatchersFault)

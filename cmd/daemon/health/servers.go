@@ -153,7 +153,7 @@ func nextTries(pipes []Pipeline, rejected []scom.RejectedAccount) []v1.NextTry {
 	return out
 }
 
-// earlier returns the earlier of two retry times. The zero time, which means now, is the earliest.
+// earlier returns the earlier of two times. The zero time, which for a retry means now, is the earliest.
 func earlier(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, time.Time.Compare) }
 
 // withRejectedAccount adds to next the account whose logons are paused after a rejection.

@@ -1,7 +1,6 @@
 package health
 
 import (
-	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
 )
@@ -13,12 +12,8 @@ type UnusableToken struct{ Node, Key, Reason string }
 func (in *Snapshot) tokenFindings() []finding {
 	var out []finding
 	for _, t := range in.UnusableTokens {
-		f := finding{
-			Key:             Key{Cause: alert.CauseTokenUnusable, Subject: t.Node + " " + t.Key},
-			level:           v1.Degraded,
-			stillDelivering: true,
-			alsoWarning:     true,
-		}
+		f := minorFinding(Key{Cause: alert.CauseTokenUnusable, Subject: t.Node + " " + t.Key})
+		f.alsoWarning = true
 		out = append(out, f.withWording(wording.Facts{Node: t.Node, Detail: t.Key + ": " + t.Reason}))
 	}
 	return out
