@@ -339,7 +339,6 @@ func (p *Pipeline) initStatus(deps Deps) {
 		if s.Faults.Page.Settings != deps.SettingsChecksum { // the change may have corrected the events
 			s.Faults.Page = ledger.Fault{}
 		}
-		s.DestinationUntested = s.Faults.Post.IsActive()
 		s.ReconcileFails = p.ledger.Flags().ReconcileFails
 	})
 }

@@ -17,7 +17,7 @@ func (s *sender) reportDeadlines() {
 	}
 	if !deadlines.overdue.IsZero() && s.retryQueueLen() == 0 {
 		s.pipeline.live.set(func(st *Status) {
-			st.Starting = st.DestinationUntested
+			st.Starting = s.outage.untested
 			st.BehindAt = deadlines.behind
 			st.OverdueAt = deadlines.overdue
 		})

@@ -20,9 +20,11 @@ const drainPostTimeout = time.Second
 // outageState describes the current run of failed posts, and controls their retries. The fault that
 // the status shows may last longer; see sender_faults.go.
 type outageState struct {
-	failedPosts int  // consecutive posts that no endpoint accepted
-	lastStatus  int  // HTTP status of the last failed post; 0 if it got no response
-	untested    bool // see Status.DestinationUntested
+	failedPosts int // consecutive posts that no endpoint accepted
+	lastStatus  int // HTTP status of the last failed post; 0 if it got no response
+	// untested is set if the destination was down under the previous pipeline, and this one has no
+	// result of a post yet.
+	untested bool
 	// rateLimitedSince is the time of the first HTTP 429 since an event was last accepted. It is
 	// zero once no changes are waiting.
 	rateLimitedSince time.Time
@@ -140,7 +142,6 @@ func (s *sender) onOutage(failure *alert.Outage) time.Duration {
 		st.DestinationTries = s.outage.failedPosts
 		st.DestinationNextTry = nextTry.UTC()
 		st.DestinationLogOn = failure.LogOn
-		st.DestinationUntested = false
 	})
 	return wait
 }
@@ -170,7 +171,6 @@ func (s *sender) resumePosting() {
 	s.outage.rateLimitedSince = time.Time{}
 	s.retryQueue.SetProbing(false)
 	s.pipeline.live.set(func(st *Status) {
-		st.DestinationUntested = false
 		st.DestinationTries = 0
 		st.DestinationLogOn = 0
 		st.DestinationNextTry = time.Time{}

@@ -32,7 +32,8 @@ type Status struct {
 	Receiver string // the destination's name; empty for Moogsoft
 
 	// Starting is true until SCOM has been read up to the present, and all those changes are
-	// delivered. Until then, nothing is known about older changes.
+	// delivered. Until then, nothing is known about older changes. A destination that was down under
+	// the previous pipeline must also have been tried.
 	Starting bool
 	// BehindAt and OverdueAt are deadlines. After BehindAt a change may be late, and after
 	// OverdueAt it may have waited for a minute. Both move forward whenever SCOM has been read up
@@ -42,9 +43,6 @@ type Status struct {
 	// ReconcileFails is set if BehindAt and OverdueAt do not advance because no reconcile (the
 	// periodic check of all open alerts) has succeeded for too long.
 	ReconcileFails bool
-	// DestinationUntested is set if the destination was down under the previous pipeline, and this
-	// one has no result of a post yet. Starting stays true as long as it is set.
-	DestinationUntested bool
 	// Faults lists the outages of SCOM and of the destination, under this pipeline and earlier ones.
 	// The status, the log and the alarms read it. Poll is active as soon as no other console is left
 	// to try, even if a smaller query may still succeed.

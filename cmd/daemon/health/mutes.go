@@ -11,7 +11,11 @@ import (
 // otherwise report that ending a mute sends nothing.
 func (in *Snapshot) mutes() []v1.Mute {
 	all := append([]v1.Mute{}, in.Mutes...)
-	if slices.ContainsFunc(in.mainPipelines(), func(p Pipeline) bool { return !p.Starting || p.DestinationUntested }) {
+	hasCounts := func(p Pipeline) bool {
+		awaitsDestination := p.Faults.Post.Inherited && p.Faults.Post.LastTry.IsZero() // this prolongs Starting
+		return !p.Starting || awaitsDestination
+	}
+	if slices.ContainsFunc(in.mainPipelines(), hasCounts) {
 		return all
 	}
 	for i := range all {
