@@ -31,7 +31,7 @@ type Fault struct {
 	HTTPStatus int         // 0 if there was no response
 	URLStatus  int         // see alert.Delivery.FailedURLStatus
 	Settings   uint16      // checksum of the destination's settings at the last failure
-	// OnlyAlert is set in Faults.Page while the pager has rejected just this alert. The alert may be
+	// OnlyAlert is set in Faults.Page while only this alert speaks against the pager. The alert may be
 	// malformed, so the fault is Unconfirmed.
 	OnlyAlert alert.ID
 

@@ -289,6 +289,7 @@ func (s *sender) postNext(ctx context.Context, events []alert.Event) (postAttemp
 		}
 	}
 
+	s.recordFailedPage(pending, delivery.Err)
 	for _, r := range delivery.Rejections {
 		s.queueForRetry(posted[r.Index], r)
 	}

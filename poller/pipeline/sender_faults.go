@@ -58,6 +58,27 @@ func (s *sender) recordRejectedPage(id alert.ID, rejection alert.Rejection) {
 	s.outage.isTestDue = true
 }
 
+// recordFailedPage begins the fault of the pages if one of them is among the failed events, and the
+// failure is not of a kind that passes by itself. A test event or a close can end the outage, but a
+// web firewall may block only the alerts. More such pages do not confirm the fault, because an
+// ordinary outage fails them all.
+func (s *sender) recordFailedPage(failed []alert.Event, outage *alert.Outage) {
+	i := slices.IndexFunc(failed, func(e alert.Event) bool { return s.isPage(&e) })
+	if i < 0 || outage == nil || s.pipeline.live.faults().Page.IsActive() {
+		return
+	}
+	mayPass := ledger.Fault{HTTPStatus: outage.Status}.MayPassByItself()
+	isAboutCredentials := outage.Status == http.StatusUnauthorized // a test event uses the same ones
+	if !mayPass && !isAboutCredentials {
+		s.recordRejectedPage(failed[i].ID, alert.Rejection{
+			Endpoint:     outage.Endpoint,
+			Status:       outage.Status,
+			ResponseText: outage.ResponseText,
+			Summary:      outageSummary(outage),
+		})
+	}
+}
+
 // endPageFault ends the fault of the pages, if there is one and the accepted event is a page.
 func (s *sender) endPageFault(accepted *alert.Event) {
 	live := &s.pipeline.live

@@ -110,19 +110,14 @@ func (s *sender) onOutage(failure *alert.Outage) time.Duration {
 	now := time.Now()
 	s.outage.untested = false
 	s.outage.lastStatus = failure.Status
-	text := failure.DisplayName() + " is down: " + failure.Err.Error()
-	summary := text
-	if failure.Summary != "" {
-		summary = failure.DisplayName() + " " + failure.Summary
-	}
 	fault := s.recordPostFailure(ledger.Fault{
 		Since:        cmp.Or(s.outage.rateLimitedSince, now),
 		Cause:        failure.Cause,
 		HTTPStatus:   failure.Status,
 		Server:       failure.Endpoint,
-		Summary:      summary,
+		Summary:      outageSummary(failure),
 		ResponseText: failure.ResponseText,
-		Error:        text,
+		Error:        outageText(failure),
 	})
 
 	wait := s.retryDelay(failure, now.Sub(s.outage.lastPostAt))
@@ -144,6 +139,16 @@ func (s *sender) onOutage(failure *alert.Outage) time.Duration {
 		st.DestinationLogOn = failure.LogOn
 	})
 	return wait
+}
+
+func outageText(o *alert.Outage) string { return o.DisplayName() + " is down: " + o.Err.Error() }
+
+// outageSummary describes the outage in a few words, if it has them.
+func outageSummary(o *alert.Outage) string {
+	if o.Summary == "" {
+		return outageText(o)
+	}
+	return o.DisplayName() + " " + o.Summary
 }
 
 // retryDelay returns how long to wait after a failed post, given how long that post took. The

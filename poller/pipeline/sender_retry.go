@@ -126,6 +126,7 @@ func (s *sender) retryEvents(ctx context.Context, events []alert.Event) (down bo
 	if err := s.commitProgress(ctx); err != nil || len(pending) == 0 || eventsAtFault {
 		return false, err
 	}
+	s.recordFailedPage(pending, delivery.Err)
 	if delivery.Err != nil && delivery.Err.Ambiguous {
 		s.startProbing(delivery.Err)
 		return true, nil

@@ -252,6 +252,25 @@ func TestAPagerThatRejectsAlertsIsDownAlthoughItAcceptsTests(t *testing.T) {
 	})
 }
 
+func TestNeitherATestNorACloseProvesThatAPagerAcceptsAlerts(t *testing.T) {
+	for _, status := range []int{http.StatusForbidden, http.StatusNotFound} {
+		t.Run(http.StatusText(status), func(t *testing.T) {
+			atEach(t, []string{"pagerduty", "ntfy"}, site{}, func(v *vendorSite, _ string) {
+				v.server.SetFaults(publishertest.Faults{RejectRules: []publishertest.RejectRule{{If: opensAtPager.Match, Status: status}}})
+				id := v.group.Raise(diskFull)
+				v.pass(time.Minute)
+				v.closeInSCOM(id)
+				v.pass(2 * time.Minute)
+				v.expectLevel("after the close", v1.Degraded)
+
+				v.server.SetFaults(publishertest.Faults{})
+				v.raiseAcceptedAlert()
+				v.expectLevel("after an accepted alert", v1.OK)
+			})
+		})
+	}
+}
+
 func TestMalformedAlertsAmongAcceptedOnesAreNoOutage(t *testing.T) {
 	atEach(t, pagers, site{settings: `"OutageAlertAfter": 20,`}, func(v *vendorSite, name string) {
 		v.server.SetFaults(findsDiskFullInvalid)
