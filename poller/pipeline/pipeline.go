@@ -336,7 +336,8 @@ func (p *Pipeline) initStatus(deps Deps) {
 		s.OverdueAt = time.Now().Add(maxDeliveryDelay)
 		s.Vanished = deps.InheritedVanished
 		s.Faults = deps.Faults.Inherit(time.Now())
-		if s.Faults.Page.Settings != deps.SettingsChecksum { // the change may have corrected the events
+		// New settings may have corrected the events. And only a pager gets a page that could end the fault.
+		if s.Faults.Page.Settings != deps.SettingsChecksum || !p.policy.IsPager {
 			s.Faults.Page = ledger.Fault{}
 		}
 		s.ReconcileFails = p.ledger.Flags().ReconcileFails
