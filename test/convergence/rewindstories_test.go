@@ -60,19 +60,20 @@ func TestARewindAtANodeThatWasCutOffKnowsWhichAlertsHaveEnded(t *testing.T) {
 	})
 }
 
-func TestANodeThatHasMissedARewindAsksToRepeatTheNext(t *testing.T) {
+func TestANodeThatHasMissedARewindCanOrderTheNext(t *testing.T) {
 	plainStory(t, 3, lam, nil, func(s *site, to destination) {
+		a := s.delivered()
 		behind := s.nodes[1]
 		s.cutOff(behind, time.Second)
 		s.rewindAMinute(to)
 		s.commands.Go(func() {
-			_, err := behind.api.Rewind(s.t.Context(), v1.RewindOrder{Pipeline: to.pipeline(), To: time.Now().Add(-time.Minute)})
-			if err == nil || !strings.Contains(err.Error(), "repeat the command") {
-				s.t.Errorf("got %v", err)
+			if _, err := behind.api.Rewind(s.t.Context(), v1.RewindOrder{Pipeline: to.pipeline(), To: time.Now().Add(-time.Minute)}); err != nil {
+				s.t.Error(err)
 			}
 		})
 		s.pass(moment)
 		s.commands.Wait()
+		s.expect(to, a, "open open open")
 	})
 }
 
