@@ -53,6 +53,21 @@ type Decision struct {
 	HidesClose bool
 }
 
+// Reminder says whether and when a row leads to a reminder.
+type Reminder uint8
+
+// The values of Decision.Reminder.
+const (
+	NoReminder            Reminder = iota
+	RemindNow                      // the row is sent as a reminder
+	RemindOnQuota                  // like RemindNow, for a rule that keeps failing; it uses up quota
+	RemindAfterSyncBack            // grant a reminder as soon as Known.MayCloseBack is false
+	RemindWhenQuotaAllows          // a mute has ended, so the monitor's reminder is overdue
+)
+
+// IsSent reports whether the row itself is the reminder.
+func (r Reminder) IsSent() bool { return r == RemindNow || r == RemindOnQuota }
+
 // Decide returns what to do with a row from SCOM, and the alert's entry once that is done. a must be
 // the result of ReopenIfFailed.
 func (p *Policy) Decide(a *alert.Alert, known Known, times *Times) (Decision, ledger.Entry) {
@@ -61,7 +76,10 @@ func (p *Policy) Decide(a *alert.Alert, known Known, times *Times) (Decision, le
 		return d, known.Entry
 	}
 
-	reminder := p.planReminder(a, known, times)
+	var reminder reminderPlan
+	if p.RemindInterval > 0 {
+		reminder = p.planReminder(a, known, times)
+	}
 	if reminder.when.IsSent() {
 		d = Decision{Action: Send}
 	}
@@ -69,7 +87,9 @@ func (p *Policy) Decide(a *alert.Alert, known Known, times *Times) (Decision, le
 		d = p.decideWithoutWorkflow(a, known, times, d)
 	}
 	d.Reminder = reminder.when
-	d.RepeatCause = p.repeatCause(a, known, d.Outcome, reminder.whyNot)
+	if p.InterruptsPeople {
+		d.RepeatCause = p.repeatCause(a, known, d.Outcome, reminder.whyNot)
+	}
 	isMuted := d.Outcome == alert.OutcomeMuted && !p.IsEndState(a.ResolutionState)
 	d.WaitsForMute = isMuted || reminder.waitsForMute
 

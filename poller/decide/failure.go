@@ -172,7 +172,7 @@ func (p *Policy) repeatCause(a *alert.Alert, known Known, outcome alert.Outcome,
 	wasSent := outcome == alert.OutcomeUnchanged || outcome == alert.OutcomeRepeat
 	wasSkipped := outcome == alert.OutcomeAcknowledged || outcome == alert.OutcomeAwaitsFailure
 	switch {
-	case !p.InterruptsPeople, a.IsMonitorAlert, a.ResolutionState >= alert.StateResolved:
+	case a.IsMonitorAlert, a.ResolutionState >= alert.StateResolved:
 	case wasSent && p.RemindInterval == 0 && a.RepeatCount > 0 && p.IsOpen(known.Last):
 		// Without reminders no repeat count is kept, so the row may also be an edit after a repeat.
 		return alert.RepeatNoReminders

@@ -15,17 +15,6 @@ const scomAccount = "System"
 // unusedState is the only resolution state that SCOM does not have.
 const unusedState = 1
 
-// KeepsBaselines reports whether the destination's alerts can have a Baseline.
-func (p *Policy) KeepsBaselines() bool {
-	return p.InterruptsPeople || p.IsEndState(alert.StateResolved) || p.RemindInterval > 0
-}
-
-// WatchesResolved reports whether a is a rule's Resolved alert that a repeat would reopen at the
-// destination.
-func (p *Policy) WatchesResolved(a *alert.Alert) bool {
-	return a.ResolutionState == alert.StateResolved && !a.IsMonitorAlert && p.KeepsBaselines()
-}
-
 // ReopenIfFailed returns a copy of the alert, normally in the state New, if its rule has failed
 // since the alert was Resolved. Otherwise it returns a. All other rules must be given its result.
 func (p *Policy) ReopenIfFailed(a *alert.Alert, known Known, times *Times) *alert.Alert {

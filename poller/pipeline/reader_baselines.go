@@ -27,8 +27,7 @@ type newBaselines struct {
 // updateBaseline keeps next for the coming commit if it differs from known, or is due for renewal.
 func (r *reader) updateBaseline(id alert.ID, w *watch, known, next ledger.Baseline) {
 	now := max(r.query.times.QueryStart, alert.MillisOf(r.query.start))
-	isCurrent := next == known && known.ExpiresAt.Sub(now) > baselineLifetime/2
-	if next.Kind == ledger.NoBaseline || isCurrent {
+	if next == known && known.ExpiresAt.Sub(now) > baselineLifetime/2 {
 		return
 	}
 	if known.Kind == ledger.NoBaseline && !r.capacity.reserveKeepingFree(r.pipeline.cfg.ReservedForErrors) {

@@ -22,12 +22,11 @@ func (r *reader) encodeEvent(ctx context.Context, row *row) error {
 	if err != nil {
 		return r.parkUnencodable(ctx, row, err)
 	}
-	r.replaceIdentity(row)
-	r.repeats.remember(row)
+	row.watch.forgetIdentity()
 	if err := r.appendEvent(ctx, buf, row); err != nil {
 		return err
 	}
-	r.updateReminder(row)
+	r.updateWatch(row)
 	return r.batcher.flushIfFull(ctx, r.member.BatchSize())
 }
 
@@ -46,7 +45,6 @@ func (r *reader) appendEvent(ctx context.Context, buf []byte, row *row) error {
 		r.pipeline.live.read.Add(1)
 	}
 	r.inFlight.addEvent(event, row.next.Last.Severity, r.batcher.currentSeq(), requested)
-	r.overflow.remember(row)
 	return nil
 }
 
@@ -97,7 +95,7 @@ func (r *reader) dueAt(row *row) alert.Millis {
 	if row.decision.Reminder.IsSent() {
 		return r.scomNow()
 	}
-	due := max(r.pipeline.policy.HoldEnd(row.Alert, &r.query.times), r.window.Position().Floor)
+	due := max(r.pipeline.policy.HoldEnd(row.Alert, &r.query.times), r.query.times.Floor)
 	if r.pipeline.policy.IsOpen(row.known.Last) {
 		return due
 	}
@@ -166,6 +164,7 @@ func (r *reader) closeVanishedAlert(ctx context.Context, v alert.Version, w *wat
 	if err := r.appendEvent(ctx, buf, row); err != nil {
 		return false, err
 	}
+	r.overflow.remember(row)
 	w.sent = nil
 	return true, r.batcher.flushIfFull(ctx, r.member.BatchSize())
 }

@@ -139,7 +139,7 @@ func (r *reader) planLookup(row *row) {
 		r.requestLookup(row, need, action == decide.Hold || opensSoon || justChanged)
 	case entry != nil && !slices.Contains(r.sendRequests.due, row.ID):
 		if action == decide.Duplicate && open {
-			r.replaceIdentity(row)
+			row.watch.forgetIdentity()
 		}
 		r.lookups.cacheRow(entry, nil)
 		entry.returnedAt = time.Time{}

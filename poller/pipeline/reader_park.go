@@ -50,7 +50,9 @@ func (r *reader) parkUnencodable(ctx context.Context, row *row, cause error) err
 	if row.watch.sent != nil {
 		row.watch.sent.checksum = 0
 	}
-	r.updateReminder(row)
+	if r.pipeline.policy.RemindInterval > 0 {
+		r.updateReminder(row)
+	}
 	r.recordUnsent(row.Alert, alert.OutcomeParked, cause.Error())
 	// Park each version only once. The exception is an alert that an operator has requested with
 	// the send command: that request is completed only by a commit, so the alert is parked again.

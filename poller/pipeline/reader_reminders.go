@@ -97,11 +97,10 @@ func (r *reader) addReminderInputs(row *row) (mayRemind bool) {
 	return true
 }
 
-// updateReminder updates the alert's schedule after a row that the destination has, or is about to
-// get.
+// updateReminder updates the alert's schedule in a pipeline that sends reminders.
 func (r *reader) updateReminder(row *row) {
 	policy := &r.pipeline.policy
-	if policy.RemindInterval == 0 || policy.IsEndState(row.ResolutionState) {
+	if policy.IsEndState(row.ResolutionState) {
 		if row.watch.sent != nil {
 			row.watch.sent.reminder = reminder{}
 		}

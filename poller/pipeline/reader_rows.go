@@ -34,7 +34,9 @@ func (r *reader) processRow(ctx context.Context, a *alert.Alert) (err error) {
 		w.seenAt = alert.MillisOf(r.query.start)
 		err = r.handleRow(ctx, &row{Alert: a, watch: w})
 	})
-	r.commitBaselinesIfMany(ctx)
+	if r.newBaselines.ids != nil {
+		r.commitBaselinesIfMany(ctx)
+	}
 	return err
 }
 
@@ -67,7 +69,9 @@ func (r *reader) applyDecision(ctx context.Context, row *row) error {
 	if r.pipeline.workflowNeeds != (alert.WorkflowNeeds{}) {
 		r.planLookup(row)
 	}
-	r.updateBaseline(row.ID, row.watch, row.known.Baseline, row.next.Baseline)
+	if row.next.Baseline.Kind != ledger.NoBaseline {
+		r.updateBaseline(row.ID, row.watch, row.known.Baseline, row.next.Baseline)
+	}
 	if row.decision.WaitsForMute {
 		row.watch.muteID = unique.Make(r.query.mutes.covering(row.Alert).ID)
 	}
@@ -84,9 +88,33 @@ func (r *reader) applyDecision(ctx context.Context, row *row) error {
 	if err := r.addToBatch(ctx, row); err != nil {
 		return err
 	}
-	r.rereads.onDecided(row)
-	r.watchQueuedEvent(row)
+	r.endWait(row)
 	return nil
+}
+
+// updateWatch remembers what the destination has, or is about to get, after a row that IsHandled.
+func (r *reader) updateWatch(row *row) {
+	action := row.decision.Action
+	if action != decide.CoveredByInFlight {
+		r.rememberIdentity(row)
+	}
+	if action == decide.Send || action == decide.Duplicate { // the destination gets exactly this version
+		r.repeats.remember(row)
+		r.overflow.remember(row)
+	}
+	if r.pipeline.policy.RemindInterval > 0 {
+		r.updateReminder(row)
+	}
+}
+
+// endWait ends the rereads of an alert that is decided, unless its queued event may yet be withdrawn.
+func (r *reader) endWait(row *row) {
+	if row.watch.reread != nil {
+		r.rereads.onDecided(row)
+	}
+	if r.pipeline.policy.WithdrawsWaiting {
+		r.watchQueuedEvent(row)
+	}
 }
 
 // addToBatch adds a new version of an alert to the current batch. With decide.Send it becomes an
@@ -122,8 +150,7 @@ func (r *reader) addToBatch(ctx context.Context, row *row) error {
 func (r *reader) addRecordOnly(ctx context.Context, row *row) error {
 	r.counters.filtered.Inc()
 	r.recordDecision(row)
-	r.rememberIdentity(row)
-	r.updateReminder(row)
+	r.updateWatch(row)
 	if err := r.batcher.addRecordOnly(ctx, row.next.Last); err != nil {
 		return err
 	}
@@ -162,7 +189,7 @@ func (r *reader) skipRow(ctx context.Context, row *row) error {
 		}
 	case decide.CoveredByInFlight:
 		counter = r.counters.filtered
-		r.updateReminder(row)
+		r.updateWatch(row)
 	case decide.Skipped:
 		row.watch.acknowledged = decision.Outcome == alert.OutcomeAcknowledged
 		row.watch.older = !row.watch.acknowledged
@@ -196,8 +223,7 @@ func (r *reader) skipRow(ctx context.Context, row *row) error {
 	if decision.Action == decide.WatchMaintenance && !r.pipeline.cfg.HasGroups {
 		r.scheduleReread(row, rereadInMaintenance)
 	} else {
-		r.rereads.onDecided(row)
-		r.watchQueuedEvent(row)
+		r.endWait(row)
 	}
 	return nil
 }
@@ -205,10 +231,7 @@ func (r *reader) skipRow(ctx context.Context, row *row) error {
 // onDuplicate rebuilds the watch of an alert that an earlier pipeline may have sent. It also has the
 // entry committed if that has changed without a new version, as when a mute postpones a reminder.
 func (r *reader) onDuplicate(ctx context.Context, row *row) error {
-	r.updateReminder(row)
-	r.repeats.remember(row)
-	r.overflow.remember(row)
-	r.rememberIdentity(row)
+	r.updateWatch(row)
 	if row.known.InFlight || row.Closed() || row.next.Last == row.committed {
 		return nil
 	}

@@ -23,12 +23,11 @@ func (r *reader) rememberIdentity(row *row) {
 	}
 }
 
-// replaceIdentity is rememberIdentity for a row whose identity may have changed.
-func (r *reader) replaceIdentity(row *row) {
-	if row.watch.sent != nil {
-		row.watch.sent.identity = ""
+// forgetIdentity lets updateWatch store the identity anew, because it may have changed.
+func (w *watch) forgetIdentity() {
+	if w.sent != nil {
+		w.sent.identity = ""
 	}
-	r.rememberIdentity(row)
 }
 
 // previousTermGracePeriod is how long a new leader suppresses no repeats. During that time, an

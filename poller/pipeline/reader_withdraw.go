@@ -40,7 +40,7 @@ func (r *reader) withdrawQueuedEvents(row *row) {
 // event must be withdrawn if the alert enters maintenance mode, but no poll reports that
 // maintenance mode has begun.
 func (r *reader) watchQueuedEvent(row *row) {
-	if r.pipeline.policy.WithdrawsWaiting && row.watch.reread == nil && r.maintenanceWouldWithdraw(row.ID) {
+	if row.watch.reread == nil && r.maintenanceWouldWithdraw(row.ID) {
 		r.scheduleReread(row, rereadQueuedEvent)
 	}
 }
