@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // merged applies an op as the winner's leader does, and checks that doing so again changes nothing.
@@ -88,37 +89,39 @@ func TestAMergeBringsEachVersionOfTheOnlySideThatChangedTheSettings(t *testing.T
 }
 
 func TestTheWinnerLearnsWhichAlertsAreOpenAtTheDestination(t *testing.T) {
-	version := func(at alert.Millis, state uint8) alert.Version {
-		return alert.Version{ID: testID(1), LastModified: ms0 + at, State: state}
-	}
-	open, closed, reopened := version(1, 0), version(2, alert.StateClosed), version(3, 0)
-	none := alert.Version{}
+	open := sentAs(versionOf(1, ms0+1, 0))
+	closed := sentAs(versionOf(1, ms0+2, alert.StateClosed))
+	reopened := sentAs(versionOf(1, ms0+3, 0))
+	attempt := func(l ledger.Last) ledger.Last { return l.With(l.Version, ledger.Attempted) }
+	resend := func(at alert.Millis) ledger.Last { return open.With(versionOf(1, at, 0), ledger.Resend) }
+	none := ledger.Last{}
 	for _, c := range []struct {
 		what              string
-		here, there, want alert.Version
+		here, there, want ledger.Last
 	}{
 		{"sent there", none, open, open},
-		{"posted there without a receipt", none, open.AsAttempt(), open.AsAttempt()},
+		{"posted there without a receipt", none, attempt(open), attempt(open)},
+		{"confirmed only there", attempt(open), open, resend(ms0 + 1)},
 		{"closed there", none, closed, none},
 		{"closed there, and still to be closed here", open, closed, open},
 		{"newer there, and still to be sent here", open, reopened, open},
-		{"closed here, and perhaps repeated there since", closed, open, closed.AsUnknownState()},
-		{"reopened there", closed, reopened, reopened.AsResend()},
-		{"reopened there without a receipt", closed, reopened.AsAttempt(), reopened.AsResend()},
+		{"closed here, and perhaps repeated there since", closed, open, resend(ms0 + 2)},
+		{"reopened there", closed, reopened, resend(ms0 + 3)},
+		{"reopened there without a receipt", closed, attempt(reopened), resend(ms0 + 3)},
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			winner, yielded := started(t), started(t)
 			mustApply(t, winner, 1, Commit{Pipeline: "renamed", Start: true, Cursor: ms0})
 			mustApply(t, winner, 1, Rewind{Pipeline: "renamed", To: ms0, At: t0})
 			if c.here != none {
-				mustApply(t, winner, 1, Commit{Pipeline: "renamed", Rewinds: 1, Sent: []alert.Version{c.here}})
+				mustApply(t, winner, 1, Commit{Pipeline: "renamed", Rewinds: 1, Sent: []ledger.Last{c.here}})
 			}
-			mustApply(t, yielded, 1, Commit{Pipeline: "p", Start: true, Cursor: ms0 + 9000, Handled: []alert.Version{c.there}})
+			mustApply(t, yielded, 1, Commit{Pipeline: "p", Start: true, Cursor: ms0 + 9000, Handled: []ledger.Last{c.there}})
 			before := pipe(t, winner, "renamed")
 			for _, op := range MergeSentAlerts(yielded, func(alert.ID) bool { return true }) {
 				merged(t, winner, op, "other", "renamed")
 			}
-			if got, _ := winner.Sent("renamed", testID(1)); got != c.want {
+			if got := winner.Entry("renamed", testID(1)).Last; got != c.want {
 				t.Errorf("got %+v, want %+v", got, c.want)
 			}
 			if all := winner.Pipelines(); len(all) != 1 || all[0].Cursor != before.Cursor || all[0].Accepted != before.Accepted {
@@ -135,7 +138,7 @@ func TestAPipelineThatOnlyTheOtherSideHasIsTakenWhole(t *testing.T) {
 	mustApply(t, yielded, 1, Commit{Pipeline: name, Start: true, Cursor: ms0 + 9000, Floor: ms0})
 	for i := range alerts {
 		far := []alert.Millis{minMillis + 1, maxMillis}[i%2] // the longest encoding
-		mustApply(t, yielded, 1, Commit{Pipeline: name, Sent: []alert.Version{{ID: testID(i), LastModified: far}}})
+		mustApply(t, yielded, 1, Commit{Pipeline: name, Sent: asSent(versionOf(i, far, 0))})
 	}
 	for _, op := range MergeSentAlerts(yielded, func(id alert.ID) bool { return id != testID(7) }) {
 		if _, err := Encode(Command{Token: longestToken, Op: op}); err != nil {
@@ -155,7 +158,7 @@ func TestAFullMapDoesNotRefuseAMerge(t *testing.T) {
 	winner := filled(t, MaxRemembered-500)
 	theirs := Commit{Pipeline: winner.Pipelines()[0].Name}
 	for i := range 501 {
-		theirs.Handled = append(theirs.Handled, alert.Version{ID: testID(MaxRemembered + i), LastModified: ms0})
+		theirs.Handled = append(theirs.Handled, sentAs(versionOf(MaxRemembered+i, ms0, 0)))
 	}
 	mustApply(t, winner, 1, winner.Adapt(theirs, nil))
 	if room := winner.RemainingCapacity(theirs.Pipeline); room != 0 || winner.Adapt(theirs, nil) != nil {
@@ -167,7 +170,7 @@ func TestAnAlarmOfTheOtherSideFollowsARename(t *testing.T) {
 	winner := started(t)
 	mustApply(t, winner, 1, Commit{Pipeline: "renamed", Start: true, Cursor: ms0})
 	merged(t, winner, AdoptPipeline{Node: "n", Epoch: epoch2, Pipeline: "p", Raised: []string{"scom-outage"}}, "renamed")
-	if !winner.IsRaised("renamed", "scom-outage") {
+	if !slices.Contains(pipe(t, winner, "renamed").Raised, "scom-outage") {
 		t.Errorf("got %+v, want the alarm under the new name", winner.Pipelines())
 	}
 }

@@ -7,14 +7,15 @@ import (
 	"testing"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // batchOf is the i-th batch of 500 versions, 10 ms apart; every second one is closed.
 func batchOf(i int) Commit {
-	c := Commit{Pipeline: "alerts/default", Sent: make([]alert.Version, 0, 500)}
+	c := Commit{Pipeline: "alerts/default", Sent: make([]ledger.Last, 0, 500)}
 	for n := range 500 {
 		k := i*500 + n
-		c.Sent = append(c.Sent, alert.Version{ID: testID(k), LastModified: ms0 + alert.Millis(k*10), State: uint8(k % 2 * 255)})
+		c.Sent = append(c.Sent, sentAs(versionOf(k, ms0+alert.Millis(k*10), uint8(k%2*255))))
 	}
 	last := c.Sent[499].LastModified
 	c.Cursor, c.Forget = last, last-60_000
@@ -88,7 +89,7 @@ func BenchmarkSent(b *testing.B) {
 	}
 	i := 0
 	for b.Loop() {
-		if _, ok := s.Sent("alerts/default", ids[i&(1<<16-1)]); !ok {
+		if _, ok := recorded(s, "alerts/default", ids[i&(1<<16-1)]); !ok {
 			b.Fatal("not remembered")
 		}
 		i += 7919

@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // everyOp has each kind with each field set, and each kind at its least.
@@ -18,13 +20,13 @@ func everyOp() []Op {
 		TermStart{Node: "primary", ClusterID: "c1", Cause: "formed", Reason: "first start", At: t0.Add(123456789)},
 		TermStart{Node: "n", At: time.Time{}},
 		Commit{Pipeline: "alerts/default", Start: true, Cursor: ms0, Floor: ms0 - 5, Forget: ms0 - 60_000,
-			Sent:    []alert.Version{{ID: testID(1), LastModified: ms0 - 3}, {ID: testID(2), LastModified: ms0 - 10, State: 255}},
-			Handled: []alert.Version{{ID: testID(3), LastModified: ms0 - 4}},
+			Sent:    asSent(versionOf(1, ms0-3, 0), versionOf(2, ms0-10, 255)),
+			Handled: asSent(versionOf(3, ms0-4, 0)),
 			Parked:  []Parked{parkedEntry(1, 5), {At: t0}},
 			Raised:  []string{"full"}, Cleared: []string{"scom-outage", "lam-outage"}},
 		Commit{Pipeline: "p"},
-		Commit{Pipeline: "p", Rewinds: 300, Cursor: ms0, Sent: []alert.Version{{ID: testID(1), LastModified: ms0 - 3}}},
-		Commit{Pipeline: "p", Sent: []alert.Version{{LastModified: minMillis}, {LastModified: maxMillis, State: 7}, {LastModified: minMillis}}},
+		Commit{Pipeline: "p", Rewinds: 300, Cursor: ms0, Sent: asSent(versionOf(1, ms0-3, 0))},
+		Commit{Pipeline: "p", Sent: asSent(alert.Version{LastModified: minMillis}, alert.Version{LastModified: maxMillis, State: 7}, alert.Version{LastModified: minMillis})},
 		SetConfig{ExpectedVersion: 7, Text: []byte(`{"a":1}`), Author: "ann", At: t0},
 		SetConfig{At: t0},
 		SetManagementGroup{Name: "CONTOSO-MG", Force: true},
@@ -73,10 +75,17 @@ func everyOp() []Op {
 		CancelSend{Pipeline: "alerts/default", Alerts: []alert.ID{testID(1), testID(2)}},
 		CancelSend{Pipeline: "p"},
 		Rewind{Pipeline: "p", To: 1500, KeepDelivered: true},
-		Amend{Pipeline: "alerts/pager", Rewinds: 2, SetBack: ms0, Replaced: []alert.Version{{ID: testID(1), LastModified: ms0 - 3, State: 249}},
-			Severities: []alert.SeverityUpdate{{ID: testID(1), Severity: alert.Error}, {ID: testID(2)}}},
-		Amend{Pipeline: "p"},
-		Downgrade{},
+		Rewind{Pipeline: "p", To: 1500, KeepDelivered: true, MinEndState: 254},
+		Commit{Pipeline: "alerts/pager", Rewinds: 2, EvaluatedUpTo: ms0 - 1, SetBack: ms0, Overwrites: true, Unconfirmed: []string{"full"},
+			Handled: []ledger.Last{{
+				Version: versionOf(1, ms0-3, 249), Delivery: ledger.Moved, Severity: alert.Error,
+				Repeat: alert.Repeat{At: ms0 - 9, Count: 300, IsCounted: true, Postponed: true},
+			}},
+			Baselines: []ledger.BaselineUpdate{{ID: testID(2), Baseline: ledger.Baseline{
+				Kind: ledger.BaselineDropped, Severity: alert.Warning, Repeats: 7, RepeatedAt: ms0 - 8, ExpiresAt: ms0 + 8,
+			}}},
+			Flags: &ledger.FlagEdit{From: ledger.Flags{Replay: true}, To: sampleFlags}},
+		AdoptPipeline{Node: "n", Pipeline: "p", Unconfirmed: []string{"full"}, Flags: sampleFlags},
 		PasswordMark{Account: `CONTOSO\svc`, SecretHash: 1<<16 - 1, At: t0, WorkedAt: t0.Add(-2 * time.Hour), FailingSince: t0.Add(-time.Hour)},
 		PasswordMark{Account: "a"},
 		SetMute{ForgetBefore: t0.AddDate(0, 0, -7), Mute: Mute{ID: "3f9a", From: t0, Until: t0.Add(8 * time.Hour), Host: "web01", Alert: "Disk full",
@@ -87,6 +96,13 @@ func everyOp() []Op {
 		SetMute{Mute: Mute{ID: "a", All: true, AtEndMonitors: true}},
 		Accept{Request: fullRequest(1), MaxEntries: 100_000, MaxBytes: 64 << 20},
 	}
+}
+
+// sampleFlags has different values in neighbouring fields, so that the golden files fix their order.
+var sampleFlags = ledger.Flags{
+	NewFilter: true, Restored: true, Vanished: 1, Skipped: 2, SelectionChecksum: 3, ClosesSince: t0, KnownAlert: testID(4),
+	Consoles: []string{"scom1"}, Receivers: []string{"a1"},
+	Faults: ledger.Faults{Post: ledger.Fault{Since: t0, Lasted: time.Minute, Cause: "tls", HTTPStatus: 500, URLStatus: 404, Settings: 5}},
 }
 
 // epoch2 is the one that nodes yield in tests.
@@ -167,10 +183,14 @@ func TestEncodeRefusesWhatIsOutOfBounds(t *testing.T) {
 		{Commit{Pipeline: "p", Raised: []string{""}}, "the kind of a self-alert must have 1 to 64 bytes"},
 		{Commit{Pipeline: "p", Cleared: []string{long}}, "the kind of a self-alert must have 1 to 64 bytes"},
 		{Commit{Pipeline: "p", Raised: kinds}, "65 self-alerts at once"},
-		{Commit{Pipeline: "p", Sent: []alert.Version{{ID: testID(1), LastModified: maxMillis + 1}}}, "alert " + testID(1).String()},
-		{Commit{Pipeline: "p", Handled: []alert.Version{{ID: testID(1), LastModified: maxMillis + 1}}}, "alert " + testID(1).String()},
+		{Commit{Pipeline: "p", Sent: asSent(versionOf(1, maxMillis+1, 0))}, "alert " + testID(1).String()},
+		{Commit{Pipeline: "p", Handled: asSent(versionOf(1, maxMillis+1, 0))}, "alert " + testID(1).String()},
 		{Commit{Pipeline: "p", Parked: []Parked{{At: far}}}, "parked alert"},
 		{Commit{Pipeline: "p", Parked: []Parked{{Payload: make([]byte, MaxCommandBytes)}}}, "are more than the 65536 a command may have"},
+		{Commit{Pipeline: "p", Sent: []ledger.Last{{}}}, "a field is out of range"},
+		{Commit{Pipeline: "p", Baselines: []ledger.BaselineUpdate{{}}}, "a field of its baseline is out of range"},
+		{Commit{Pipeline: "p", Flags: &ledger.FlagEdit{To: ledger.Flags{Vanished: -1}}}, "flags: a number"},
+		{AdoptPipeline{Node: "n", Pipeline: "p", Flags: ledger.Flags{ClosesSince: far}}, "flags: a number"},
 		{SetConfig{Text: make([]byte, MaxConfigBytes+1), At: t0}, "settings of 61441 bytes"},
 		{SetManagementGroup{}, "management group: a name"},
 		{Rewind{Pipeline: "p", To: maxMillis + 1, At: t0}, "position"},
@@ -233,7 +253,7 @@ func TestEncodeRefusesWhatIsOutOfBounds(t *testing.T) {
 }
 
 func TestDecodeTellsNewerFromDamaged(t *testing.T) {
-	good, err := Encode(Command{Token: tok(300), Op: Commit{Pipeline: "p", Sent: []alert.Version{{ID: testID(1), LastModified: ms0}}}})
+	good, err := Encode(Command{Token: tok(300), Op: Commit{Pipeline: "p", Sent: asSent(versionOf(1, ms0, 0))}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -264,7 +284,7 @@ func TestDecodeTellsNewerFromDamaged(t *testing.T) {
 }
 
 func TestDecodeAllocatesNoMoreThanItWasGiven(t *testing.T) {
-	b := []byte{commandVersion, byte(kindCommit), 1, 1, 'n', 1, 1, 'p', 0, 0, 0, 0, 0, 0, 0}
+	b := []byte{commandVersion, byte(kindCommit), 1, 1, 'n', 1, 1, 'p', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}
 	b = append(b, 0xff, 0xff, 0xff, 0xff, 0x0f) // 4 billion versions
 	if _, err := Decode(b); !errors.Is(err, errShort) {
 		t.Errorf("got %v, want %v", err, errShort)
@@ -279,13 +299,18 @@ func FuzzDecode(f *testing.F) {
 		}
 		f.Add(b)
 	}
+	for _, b := range frozenCommands(f, filepath.Join("testdata", "frozen", "v0.7.0", "commands.txt")) {
+		f.Add(b)
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		c, err := Decode(b)
 		if err != nil {
 			return
 		}
-		if again := appendCommand(nil, c); !bytes.Equal(again, b) {
-			t.Errorf("%x decodes as %+v, which encodes as %x", b, c, again)
+		if _, isOld := oldOps[opKind(b[1])]; !isOld {
+			if again, err := Decode(appendCommand(nil, c)); err != nil || !reflect.DeepEqual(again, c) {
+				t.Errorf("%x decodes as %+v, which reads back as %+v, %v", b, c, again, err)
+			}
 		}
 		s := New()
 		s.token = c.Token
@@ -298,28 +323,28 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-func TestAVersionTakesNineteenBytes(t *testing.T) {
+func TestAVersionTakesTwentyBytes(t *testing.T) {
 	const n = 3000
 	c := Commit{Pipeline: "alerts/default", Cursor: ms0, Forget: ms0 - 60_000}
 	for i := range n { // 500 a second, in no order, as a storm comes
-		c.Sent = append(c.Sent, alert.Version{ID: testID(i), LastModified: ms0 + alert.Millis(i*7919%n*2)})
+		c.Sent = append(c.Sent, sentAs(versionOf(i, ms0+alert.Millis(i*7919%n*2), 0)))
 	}
 	b, err := Encode(Command{Token: tok(1), Op: c})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := float64(len(b)) / n; got > 19.5 {
-		t.Errorf("%.1f bytes a version, want about 19", got)
+	if got := float64(len(b)) / n; got > 20.5 {
+		t.Errorf("%.1f bytes a version, want about 20", got)
 	}
 }
 
 func TestSplitCommitMovesThePositionLast(t *testing.T) {
 	whole := Commit{Pipeline: "p", Rewinds: 1, Start: true, Cursor: ms0 + 50_000, Floor: ms0, Forget: ms0 + 20_000, Raised: []string{"a"}, Cleared: []string{"b"}}
 	for i := range 10_000 {
-		whole.Sent = append(whole.Sent, alert.Version{ID: testID(i), LastModified: ms0 + alert.Millis(i*7919%50_000), State: uint8(255 * (i % 2))})
+		whole.Sent = append(whole.Sent, sentAs(versionOf(i, ms0+alert.Millis(i*7919%50_000), uint8(255*(i%2)))))
 	}
 	for i := range 500 {
-		whole.Handled = append(whole.Handled, alert.Version{ID: testID(20_000 + i), LastModified: ms0 + alert.Millis(i*7919%50_000)})
+		whole.Handled = append(whole.Handled, sentAs(versionOf(20_000+i, ms0+alert.Millis(i*7919%50_000), 0)))
 	}
 	for i := range 5 {
 		whole.Parked = append(whole.Parked, parkedEntry(i, 20_000))
@@ -328,8 +353,8 @@ func TestSplitCommitMovesThePositionLast(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(pieces) < 5 || len(pieces) > 6 {
-		t.Errorf("%d pieces for 190 KB and 100 KB, want 5 or 6", len(pieces))
+	if len(pieces) < 5 || len(pieces) > 11 {
+		t.Errorf("%d pieces for 200 to 480 KB and 100 KB, want 5 to 11", len(pieces))
 	}
 	s, direct := started(t), started(t)
 	for _, s := range []*State{s, direct} {

@@ -115,7 +115,9 @@ func (p *pipeline) advance(c *Commit) {
 	if c.Cursor != 0 { // zero means "unchanged", but would exceed a cursor before 1970
 		p.cursor = max(p.cursor, c.Cursor)
 	}
-	p.evaluatedUpTo = max(p.evaluatedUpTo, c.EvaluatedUpTo)
+	if !c.isOld {
+		p.evaluatedUpTo = max(p.currentEvaluatedUpTo(), c.EvaluatedUpTo)
+	}
 	if c.SetBack != 0 {
 		p.setBack(c.SetBack)
 	}

@@ -163,7 +163,7 @@ func (d *deliveredMap) update(id alert.ID, change func(ledger.Entry) ledger.Entr
 
 // updateAll is update for every entry. It reallocates the slices that change, to release the memory
 // of those that shrink.
-func (d *deliveredMap) updateAll(change func(ledger.Entry) ledger.Entry) {
+func (d *deliveredMap) updateAll(change func(ledger.Entry) ledger.Entry) (changed bool) {
 	var kept []deliveredEntry
 	for s, list := range d.shards.all {
 		kept = kept[:0]
@@ -179,8 +179,10 @@ func (d *deliveredMap) updateAll(change func(ledger.Entry) ledger.Entry) {
 		if !slices.Equal(kept, list) {
 			d.setSlice(s, append(make([]deliveredEntry, 0, capacityFor(len(kept))), kept...))
 			d.count -= len(list) - len(kept)
+			changed = true
 		}
 	}
+	return changed
 }
 
 // record applies c to the map. It returns how many of c.Sent it has recorded, and whether the map
@@ -294,8 +296,8 @@ func (d *deliveredMap) expireAt(id alert.ID, at alert.Millis) {
 }
 
 // forget drops the closed versions and the baselines that expire before the 10 s bucket that
-// contains before. Open versions stay, however old they are. It reports whether any may have expired.
-func (d *deliveredMap) forget(before alert.Millis) bool {
+// contains before. Open versions stay, however old they are. It reports whether it dropped any.
+func (d *deliveredMap) forget(before alert.Millis) (changed bool) {
 	expiredBuckets, _ := slices.BinarySearch(d.expiringBuckets, bucketOf(before))
 	var ids []alert.ID
 	for _, b := range d.expiringBuckets[:expiredBuckets] {
@@ -306,13 +308,12 @@ func (d *deliveredMap) forget(before alert.Millis) bool {
 
 	expire := func(e ledger.Entry) ledger.Entry { return withoutExpired(e, before) }
 	if len(ids) > d.count/16 { // one pass over the whole map is cheaper than shifting a slice for each entry
-		d.updateAll(expire)
-	} else {
-		for _, id := range ids {
-			d.update(id, expire)
-		}
+		return d.updateAll(expire)
 	}
-	return len(ids) > 0
+	for _, id := range ids {
+		changed = d.update(id, expire) || changed
+	}
+	return changed
 }
 
 // withoutExpired returns what forget leaves of e.

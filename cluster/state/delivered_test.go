@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // Ids are mostly random, but those that a database makes one after the other differ in a few bytes only.
@@ -63,13 +64,13 @@ func TestShardsAreEvenForSequentialIDs(t *testing.T) {
 }
 
 func TestDeliveredSinceCountsWhatARewindForgets(t *testing.T) {
-	var d deliveredMap
+	c := Commit{Pipeline: "alerts/default", Sent: asSent(versionOf(99, 9000, alert.StateClosed))}
 	for i := range 10 {
-		d.put(alert.Version{ID: alert.ID{byte(i)}, LastModified: alert.Millis(1000 * i)})
+		c.Sent = append(c.Sent, sentAs(versionOf(i, alert.Millis(1000*i), 0)))
 	}
-	d.put(alert.Version{ID: alert.ID{99}, LastModified: 1 << 40, State: alert.StateClosed}) // a baseline
-	s := New()
-	s.pipelines["alerts/default"] = &pipeline{delivered: d}
+	c.Handled = []ledger.Last{{Version: versionOf(98, 9000, 0), Delivery: ledger.Attempted}}
+	s := started(t)
+	mustApply(t, s, 1, c)
 	for to, want := range map[alert.Millis]int{0: 10, 1: 9, 5000: 5, 9000: 1, 9001: 0} {
 		if got := s.CountDeliveredSince("alerts/default", to); got != want {
 			t.Errorf("since %d: got %d, want %d", to, got, want)

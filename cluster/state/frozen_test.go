@@ -8,12 +8,14 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 var keepCommands = flag.String("keep-commands", "", "write testdata/frozen/`VERSION`/commands.txt, once for each release")
@@ -53,8 +55,48 @@ func undump(t *testing.T, text string) (all []byte) {
 	return all
 }
 
+func frozenCommands(t testing.TB, path string) (commands [][]byte) {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(text)) {
+		b, err := hex.DecodeString(strings.Fields(line)[1])
+		if err != nil {
+			t.Fatal(err)
+		}
+		commands = append(commands, b)
+	}
+	return commands
+}
+
+// replacedOps lists what the samples of the commands that are no longer written must decode as.
+func replacedOps() (ops []Op) {
+	for _, op := range everyOp() {
+		if c, ok := op.(Commit); ok {
+			c.isOld = true
+			c.Flags = new(ledger.FlagEdit)
+			op = c
+		}
+		ops = append(ops, op)
+	}
+	// The first release took a negative time for a time, and the later ones for the mark of an attempt.
+	attempt := ledger.Last{Version: alert.Version{LastModified: -minMillis}, Delivery: ledger.Attempted}
+	extremes := []ledger.Last{attempt, sentAs(alert.Version{LastModified: maxMillis, State: 7}), attempt}
+	return append(ops,
+		Commit{Pipeline: "p", Sent: extremes, Flags: new(ledger.FlagEdit), isOld: true},
+		Rewind{Pipeline: "p", To: 1500, KeepDelivered: true, isOld: true},
+		Commit{Pipeline: "p", Overwrites: true, isOld: true},
+		Commit{
+			Pipeline: "alerts/pager", Rewinds: 2, SetBack: ms0, Overwrites: true, Handled: asSent(versionOf(1, ms0-3, 249)),
+			isOld: true, oldSeverities: []oldSeverity{{id: testID(1), severity: alert.Error}, {id: testID(2)}},
+		},
+		obsolete{})
+}
+
 // Nodes of two versions read each other's commands while a cluster is upgraded.
-func TestCommandsOfReleasedVersionsAreReadAndWrittenAsTheyWere(t *testing.T) {
+func TestCommandsOfReleasedVersionsAreRead(t *testing.T) {
 	if *keepCommands != "" {
 		text, err := os.ReadFile(filepath.Join("testdata", "commands.txt"))
 		if err != nil {
@@ -66,14 +108,19 @@ func TestCommandsOfReleasedVersionsAreReadAndWrittenAsTheyWere(t *testing.T) {
 	}
 	frozen(t, "commands.txt", func(t *testing.T, text string) {
 		for line := range strings.Lines(text) {
-			name, digits, _ := strings.Cut(strings.TrimSpace(line), " ")
+			_, digits, _ := strings.Cut(strings.TrimSpace(line), " ")
 			want, err := hex.DecodeString(digits)
 			if err != nil {
 				t.Fatal(err)
 			}
 			c, err := Decode(want)
-			if err != nil || fmt.Sprintf("state.%s", name) != fmt.Sprintf("%T", c.Op) {
-				t.Errorf("%s reads as %T, %v", line, c.Op, err)
+			if err != nil {
+				t.Fatalf("%s: %v", line, err)
+			}
+			if _, isOld := oldOps[opKind(want[1])]; isOld {
+				if !slices.ContainsFunc(replacedOps(), func(op Op) bool { return reflect.DeepEqual(op, c.Op) }) {
+					t.Errorf("%s reads as %+v", line, c.Op)
+				}
 				continue
 			}
 			if got, err := Encode(c); err != nil || !bytes.Equal(got, want) {
@@ -83,14 +130,13 @@ func TestCommandsOfReleasedVersionsAreReadAndWrittenAsTheyWere(t *testing.T) {
 	})
 }
 
-// A node may go back to the version before, until something new was used.
-func TestSnapshotsOfReleasedVersionsAreReadAndWrittenAsTheyWere(t *testing.T) {
+func TestSnapshotsOfReleasedVersionsMakeTheSameState(t *testing.T) {
 	frozen(t, "snapshot.txt", func(t *testing.T, text string) {
 		s, want := New(), undump(t, text)
 		if err := s.Restore(bytes.NewReader(want)); err != nil {
 			t.Fatal(err)
 		}
-		if got := snapshotBytes(t, s); !bytes.Equal(got, want) {
+		if got := snapshotBytes(t, s); !bytes.Equal(got, snapshotBytes(t, furnished(t, 4))) {
 			t.Errorf("it is written as\n%s", hex.Dump(got))
 		}
 	})
@@ -113,14 +159,11 @@ func TestPartsOfReleasedVersionsMakeTheSameState(t *testing.T) {
 			if name, is := strings.CutPrefix(path, "base/"); is {
 				err = s.InstallShard(name, content)
 			} else if name, is := strings.CutPrefix(path, "delta/"); is {
-				err = New().InstallDelta(name, content)
+				err = New().InstallDelta(name, content) // the sample is no part of this state
 			} else {
 				var p Part
 				if p, err = ParsePart(path); err == nil {
 					err = s.Install(Stored{Part: p, Content: content, Order: order})
-				}
-				if got := s.ExportPart(p); err == nil && (!bytes.Equal(got.Content, content) || got.Order != order) {
-					t.Errorf("%s is written as %x", line, got.Content)
 				}
 			}
 			if err != nil {
@@ -165,7 +208,7 @@ func TestCommandsBeyondTheLimitsAreReadAndApplied(t *testing.T) {
 	})
 	for _, op := range []Op{
 		TermStart{Node: long, ClusterID: long, Cause: long, At: t0},
-		Commit{Pipeline: long, Sent: []alert.Version{{ID: testID(1), LastModified: ms0}}, Raised: kinds[:2]},
+		Commit{Pipeline: long, Sent: asSent(versionOf(1, ms0, 0)), Raised: kinds[:2]},
 		Commit{Pipeline: "p", Parked: []Parked{{Key: testID(1), At: t0, Payload: make([]byte, 2*MaxCommandBytes)}}},
 		Commit{Pipeline: "p", Raised: kinds},
 		SetConfig{Text: make([]byte, 2*MaxConfigBytes), Author: "ann", At: t0},

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 // history makes commands: of a few pipelines, alerts and parked keys, so that everything meets.
@@ -41,7 +42,7 @@ func (h *history) command() Command {
 		c.Token = h.token(h.term)
 		c.Op = TermStart{Node: fmt.Sprint("n", h.IntN(3)), ClusterID: "c", Reason: "why", At: at}
 	case n < 9:
-		c.Op = h.amend()
+		c.Op = h.overwrite()
 	case n < 15:
 		c.Op = h.mute(at)
 	case n < 34:
@@ -59,7 +60,7 @@ func (h *history) command() Command {
 	case n < 86:
 		c.Op = SetManagementGroup{Name: fmt.Sprint("MG", h.IntN(2)), Force: h.IntN(2) == 0}
 	case n < 90:
-		c.Op = Rewind{Pipeline: h.pipe(), To: h.now - alert.Millis(h.IntN(60_000)), At: at}
+		c.Op = h.rewind(at)
 	case n < 95:
 		c.Op = Unpark{Pipeline: h.pipe(), Keys: []alert.ID{testID(h.IntN(10)), testID(h.IntN(10))}}
 	default:
@@ -73,15 +74,53 @@ func (h *history) command() Command {
 	return c
 }
 
-func (h *history) amend() Op {
-	if h.IntN(6) == 0 {
-		return Downgrade{}
-	}
-	op := Amend{Pipeline: h.pipe(), SetBack: alert.Millis(h.IntN(2)) * (h.now - 100_000)}
+func (h *history) overwrite() Op {
+	op := Commit{Pipeline: h.pipe(), Overwrites: true, SetBack: alert.Millis(h.IntN(2)) * (h.now - 100_000)}
 	op.Rewinds = h.rewinds[op.Pipeline] + uint64(h.IntN(10)/9)
 	for range h.IntN(10) {
-		op.Replaced = append(op.Replaced, alert.Version{ID: testID(h.IntN(100)), LastModified: h.now - 200_000, State: uint8(255 * h.IntN(2))})
-		op.Severities = append(op.Severities, alert.SeverityUpdate{ID: testID(h.IntN(100)), Severity: alert.Severity(h.IntN(4))})
+		op.Handled = append(op.Handled, h.last(h.IntN(100), h.now-200_000))
+	}
+	return op
+}
+
+func (h *history) last(n int, at alert.Millis) ledger.Last {
+	last := sentAs(versionOf(n, at, []uint8{0, 249, 254, 255, 255}[h.IntN(5)]))
+	if h.IntN(2) == 0 {
+		last.Delivery = ledger.Delivery(1 + h.IntN(4))
+		last.Severity = alert.Severity(h.IntN(4))
+	}
+	if h.IntN(4) == 0 {
+		last.Repeat = alert.Repeat{At: at - 1, Count: uint32(h.IntN(3)), IsCounted: h.coin(), Unreported: h.coin(), Postponed: h.coin()}
+	}
+	return last
+}
+
+func (h *history) coin() bool { return h.IntN(2) == 0 }
+
+func (h *history) baseline(n int) ledger.BaselineUpdate {
+	return ledger.BaselineUpdate{ID: testID(n), Baseline: ledger.Baseline{
+		Kind:       ledger.BaselineKind(1 + h.IntN(int(ledger.BaselineUndecodable))),
+		Severity:   alert.Severity(h.IntN(4)),
+		Repeats:    uint8(h.IntN(256)),
+		RepeatedAt: h.now * alert.Millis(h.IntN(2)),
+		ExpiresAt:  h.now + alert.Millis(h.IntN(100_000)-30_000),
+	}}
+}
+
+// flags sets one flag of each type; package ledger tests all of them.
+func (h *history) flags() ledger.Flags {
+	f := ledger.Flags{Replay: h.coin(), Vanished: h.IntN(3)}
+	f.Faults.Post.Lasted = time.Duration(h.IntN(3)) * time.Second
+	if h.coin() {
+		f.Consoles = []string{h.node()}
+	}
+	return f
+}
+
+func (h *history) rewind(at time.Time) Op {
+	op := Rewind{Pipeline: h.pipe(), To: h.now - alert.Millis(h.IntN(60_000)), At: at, KeepDelivered: h.IntN(4) > 0}
+	if op.KeepDelivered {
+		op.MinEndState = []uint8{0, 249, 254}[h.IntN(3)]
 	}
 	return op
 }
@@ -136,7 +175,10 @@ func (h *history) adopt(at time.Time) Op {
 	switch h.IntN(3) {
 	case 0:
 		c := h.commit(at)
-		return AdoptPipeline{Node: h.node(), Epoch: epoch2, Pipeline: c.Pipeline, Parked: c.Parked, Raised: c.Raised}
+		return AdoptPipeline{
+			Node: h.node(), Epoch: epoch2, Pipeline: c.Pipeline, Parked: c.Parked,
+			Raised: c.Raised, Unconfirmed: c.Unconfirmed, Flags: h.flags(),
+		}
 	case 1:
 		op := AdoptSettings{Node: h.node(), Epoch: epoch2, Text: h.text(), Author: "bob", At: at}
 		if len(h.used) > 0 { // all of them are common, or all but the last
@@ -165,18 +207,28 @@ func (h *history) commit(at time.Time) Commit {
 		ids = 5_000
 	}
 	for range h.IntN(40) {
-		v := alert.Version{ID: testID(h.IntN(ids)), LastModified: h.now - alert.Millis(h.IntN(40)*500)}
-		if h.IntN(2) == 0 {
-			v.State = 255
-		}
+		v := h.last(h.IntN(ids), h.now-alert.Millis(h.IntN(40)*500))
 		if h.IntN(5) == 0 {
 			c.Handled = append(c.Handled, v)
 		} else {
 			c.Sent = append(c.Sent, v)
 		}
 	}
-	if h.IntN(4) == 0 {
+	for range h.IntN(6) {
+		c.Baselines = append(c.Baselines, h.baseline(h.IntN(ids)))
+	}
+	if h.IntN(3) == 0 {
+		c.EvaluatedUpTo = h.now - alert.Millis(h.IntN(20_000))
+		c.Unconfirmed = []string{fmt.Sprint("k", h.IntN(4))}
+	}
+	if h.IntN(3) == 0 {
+		c.Flags = &ledger.FlagEdit{From: h.flags(), To: h.flags()}
+	}
+	if h.IntN(3) == 0 {
 		c.Parked = []Parked{{Key: testID(h.IntN(10)), At: at, ResponseText: fmt.Sprint(h.now)}}
+		if len(c.Handled) > 0 {
+			c.Parked[0].Version = c.Handled[0].Version
+		}
 	}
 	if h.IntN(4) == 0 {
 		c.Raised = []string{fmt.Sprint("k", h.IntN(4))}

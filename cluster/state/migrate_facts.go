@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -20,6 +21,12 @@ const (
 
 // oldEvaluatedUpToID is the ID of the closed alert whose time was PipelineInfo.EvaluatedUpTo.
 var oldEvaluatedUpToID = alert.ID([]byte("filtered-through"))
+
+// currentEvaluatedUpTo returns the pipeline's own time, or else that of an earlier release. The first
+// command in the present format copies the latter, so that it can be set back.
+func (p *pipeline) currentEvaluatedUpTo() alert.Millis {
+	return cmp.Or(p.evaluatedUpTo, p.delivered.get(oldEvaluatedUpToID).Last.LastModified)
+}
 
 func oldID(id alert.ID, phrase string) alert.ID {
 	for i := range id {
@@ -43,7 +50,9 @@ func (p *pipeline) withOldFacts(id alert.ID) ledger.Entry {
 	}
 	if bits := timeOf(oldBaselinePhrase); bits != 0 && e.Baseline.Kind == ledger.NoBaseline {
 		e.Baseline = oldBaseline(bits)
-		if at := timeOf(oldBaselineRepeatPhrase); at != 0 && e.Baseline.Kind != ledger.BaselineVoid {
+		// The time may be left over from an earlier baseline, if this one has no repeat count.
+		knowsRepeats := e.Baseline.Kind == ledger.BaselineOlder || e.Baseline.Repeats != 0
+		if at := timeOf(oldBaselineRepeatPhrase); at != 0 && knowsRepeats {
 			e.Baseline.RepeatedAt = at.Add(-7 * day)
 		}
 	}

@@ -3,8 +3,11 @@ package state
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"testing"
+
+	"scomconnector/poller/ledger"
 )
 
 func compareModel(t *testing.T, s *State, m *model) {
@@ -16,32 +19,30 @@ func compareModel(t *testing.T, s *State, m *model) {
 	for name, want := range m.pipes {
 		totals.Accepted += want.totals.Accepted
 		totals.Parked += want.totals.Parked
-		got, ok := s.Pipeline(name)
-		if !ok || got.Started != want.started || got.Cursor != want.cursor || got.Floor != want.floor || got.Rewinds != want.rewinds ||
-			got.Remembered != len(want.sent) || got.ParkedNow != len(want.parked) || len(got.Raised) != len(want.raised) ||
-			got.Accepted != want.totals.Accepted || got.ParkedEver != want.totals.Parked || !got.RemovedAt.Equal(want.removed) {
-			t.Errorf("pipeline %s: got %+v, the model has %+v", name, got, want)
+		info := PipelineInfo{
+			Name: name, Started: want.started, Cursor: want.cursor, Floor: want.floor, EvaluatedUpTo: want.evaluatedUpTo,
+			Rewinds: want.rewinds, Accepted: want.totals.Accepted, ParkedEver: want.totals.Parked, ParkedNow: len(want.parked),
+			Remembered: len(want.entries), Flags: want.flags, RemovedAt: want.removed,
+			Raised: slices.Sorted(maps.Keys(want.raised)), Unconfirmed: slices.Sorted(maps.Keys(want.unconfirmed)),
+		}
+		if got, _ := s.Pipeline(name); !reflect.DeepEqual(got, info) {
+			t.Errorf("got %+v, the model has %+v", got, info)
 		}
 		open := 0
-		for id, v := range want.sent {
-			if is, ok := s.Sent(name, id); !ok || is != v || s.Severity(name, id) != want.severities[id] {
-				t.Errorf("pipeline %s: remembers %v (%v), the model %v", name, is, ok, v)
+		for id, e := range want.entries {
+			if got := s.Entry(name, id); got != e {
+				t.Errorf("pipeline %s: remembers %+v, the model %+v", name, got, e)
 			}
-			if v.State != 255 {
+			if e.Last.Delivery != ledger.Unsent && e.Last.State != 255 {
 				open++
 			}
 		}
-		if got := len(s.OpenAlerts(name)); got != open {
+		if got := countOpen(s, name); got != open {
 			t.Errorf("pipeline %s: %d open, the model has %d", name, got, open)
 		}
 		for _, e := range s.ParkedList(name) {
-			if want.parked[e.Key] != e.ResponseText {
-				t.Errorf("pipeline %s: parked %+v, the model has %q", name, e, want.parked[e.Key])
-			}
-		}
-		for _, k := range got.Raised {
-			if !want.raised[k] || !s.IsRaised(name, k) {
-				t.Errorf("pipeline %s: %s is raised, not in the model", name, k)
+			if !reflect.DeepEqual(want.parked[e.Key], e) {
+				t.Errorf("pipeline %s: parked %+v, the model has %+v", name, e, want.parked[e.Key])
 			}
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 )
 
 var (
@@ -35,18 +36,6 @@ type model struct {
 	mutes  modelMutes
 	group  string
 	box    modelBox
-}
-
-type modelPipe struct {
-	started       bool
-	cursor, floor alert.Millis
-	sent          map[alert.ID]alert.Version
-	severities    map[alert.ID]alert.Severity
-	parked        map[alert.ID]string
-	raised        map[string]bool
-	totals        Totals
-	rewinds       uint64
-	removed       time.Time
 }
 
 func (m *model) apply(c Command) error {
@@ -75,12 +64,6 @@ func (m *model) apply(c Command) error {
 			return ErrRewound
 		}
 		m.pipe(op.Pipeline).commit(op)
-	case Amend:
-		return m.amend(op)
-	case Downgrade:
-		for _, p := range m.pipes {
-			clear(p.severities)
-		}
 	case SetMute:
 		m.mutes.set(op)
 	case SetConfig:
@@ -98,14 +81,7 @@ func (m *model) apply(c Command) error {
 		if p == nil {
 			return ErrNotFound
 		}
-		p.rewinds++
-		p.cursor, p.floor = min(p.cursor, op.To), min(p.floor, op.To)
-		for id, v := range p.sent {
-			if v.LastModified >= op.To {
-				delete(p.sent, id)
-				delete(p.severities, id)
-			}
-		}
+		p.rewind(op)
 	case Unpark:
 		p := m.pipes[op.Pipeline]
 		if p == nil || !slices.ContainsFunc(op.Keys, func(k alert.ID) bool { _, ok := p.parked[k]; return ok }) {
@@ -130,7 +106,8 @@ func (m *model) apply(c Command) error {
 func (m *model) pipe(name string) *modelPipe {
 	if m.pipes[name] == nil {
 		m.pipes[name] = &modelPipe{
-			sent: map[alert.ID]alert.Version{}, severities: map[alert.ID]alert.Severity{}, parked: map[alert.ID]string{}, raised: map[string]bool{},
+			entries: map[alert.ID]ledger.Entry{}, parked: map[alert.ID]Parked{},
+			raised: map[string]bool{}, unconfirmed: map[string]bool{},
 		}
 	}
 	return m.pipes[name]
@@ -199,10 +176,14 @@ func (m *model) adopt(op Op) {
 		p := m.pipe(op.Pipeline)
 		for _, e := range op.Parked {
 			if _, known := p.parked[e.Key]; !known {
-				p.parked[e.Key] = e.ResponseText
+				p.parked[e.Key] = e
 				p.totals.Parked++
 			}
 		}
+		for _, k := range op.Unconfirmed {
+			p.unconfirmed[k] = true
+		}
+		p.flags = p.flags.Merge(op.Flags)
 		for _, k := range op.Raised {
 			p.raised[k] = true
 		}
@@ -231,47 +212,6 @@ func (m *model) adopt(op Op) {
 	}
 }
 
-func (p *modelPipe) commit(c Commit) {
-	for _, v := range c.Sent {
-		old, known := p.sent[v.ID]
-		if known && (v.LastModified < old.LastModified || v == old) {
-			continue
-		}
-		p.sent[v.ID] = v
-		p.totals.Accepted++
-	}
-	for _, v := range c.Handled {
-		if old, known := p.sent[v.ID]; !known || v.LastModified > old.LastModified || v.LastModified == old.LastModified && v.State != old.State {
-			p.sent[v.ID] = v
-		}
-	}
-	for id, v := range p.sent {
-		// Whole tens of seconds only.
-		if v.State == 255 && v.LastModified < c.Forget-c.Forget%10_000 {
-			delete(p.sent, id)
-			delete(p.severities, id)
-		}
-	}
-	for _, e := range c.Parked {
-		if _, known := p.parked[e.Key]; !known {
-			p.totals.Parked++
-		}
-		p.parked[e.Key] = e.ResponseText
-	}
-	for _, k := range c.Raised {
-		p.raised[k] = true
-	}
-	for _, k := range c.Cleared {
-		delete(p.raised, k)
-	}
-	if c.Start && !p.started {
-		p.started, p.floor = true, c.Floor
-	}
-	if c.Cursor > p.cursor {
-		p.cursor = c.Cursor
-	}
-}
-
 func (m *model) setPipelines(op SetPipelines) {
 	var news []string
 	for name := range op.PreviousNames {
@@ -294,6 +234,8 @@ func (m *model) setPipelines(op SetPipelines) {
 				}
 			}
 			maps.Copy(old.raised, taken.raised)
+			maps.Copy(old.unconfirmed, taken.unconfirmed)
+			old.flags = old.flags.Merge(taken.flags)
 			old.totals.Parked += taken.totals.Parked
 		}
 		m.pipes[name] = old
@@ -314,7 +256,7 @@ func (m *model) setPipelines(op SetPipelines) {
 }
 
 func (p *modelPipe) blank() bool {
-	return !p.started && p.cursor == 0 && p.floor == 0 && len(p.sent) == 0 && p.totals.Accepted == 0
+	return !p.started && p.cursor == 0 && p.floor == 0 && len(p.entries) == 0 && p.totals.Accepted == 0
 }
 
 func TestRandomHistoriesAgreeWithTheModel(t *testing.T) {

@@ -116,13 +116,9 @@ func TestMutesKeepTheirBytes(t *testing.T) {
 
 func TestForgottenMutesLeaveNoTrace(t *testing.T) {
 	s, never := withMutes(t), started(t)
-	mustApply(t, s, 1, Downgrade{})
-	if len(s.Mutes()) != 2 || s.Snapshot().version() != withMarksAndMutes {
-		t.Errorf("after a downgrade: got %+v in format %d, want both mutes in the fourth", s.Mutes(), s.Snapshot().version())
-	}
 	mustApply(t, s, 1, SetMute{ForgetBefore: t0.Add(3 * time.Hour)})
 	if !bytes.Equal(snapshotBytes(t, s), snapshotBytes(t, never)) || !slices.Equal(s.StoredParts(), never.StoredParts()) {
-		t.Errorf("got format %d and the parts %v, want those of a state that never had a mute", s.Snapshot().version(), s.StoredParts())
+		t.Errorf("got the parts %v, want those of a state that never had a mute", s.StoredParts())
 	}
 }
 
@@ -154,21 +150,6 @@ func TestExtendedMutesSurviveSnapshotsPartsAndMerges(t *testing.T) {
 		if got := copied.Mutes(); !slices.Equal(got, s.Mutes()) {
 			t.Errorf("%s: got %+v, want %+v", way, got, s.Mutes())
 		}
-	}
-}
-
-func TestOnlyAnExtendedMuteUsesTheFifthFormat(t *testing.T) {
-	s, plain := withExtensions(t), withMutes(t)
-	if got := s.Snapshot().version(); got != withExtendedMutes {
-		t.Errorf("got the snapshot version %d, want %d", got, withExtendedMutes)
-	}
-	if part := mutePart("b"); !bytes.Equal(s.ExportPart(part).Content, plain.ExportPart(part).Content) {
-		t.Error("a plain mute is stored differently beside an extended one")
-	}
-
-	mustApply(t, s, 1, SetMute{ForgetBefore: t0.Add(2 * time.Minute)})
-	if !bytes.Equal(snapshotBytes(t, s), snapshotBytes(t, plain)) {
-		t.Errorf("after the extended mutes were forgotten: got version %d, want the earlier snapshot", s.Snapshot().version())
 	}
 }
 

@@ -70,10 +70,11 @@ func (ps pipelines) rewind(op Rewind) (Result, Parts) {
 		}
 		return e
 	})
-	p.setBack(op.To)
 	if op.KeepDelivered && !op.isOld {
 		p.flags.Replay = true
+		p.evaluatedUpTo = p.currentEvaluatedUpTo()
 	}
+	p.setBack(op.To)
 	p.rewinds++
 	return Result{}, partsOf(Part{Kind: PartPipeline, Pipeline: op.Pipeline}, Part{Kind: PartBase, Pipeline: op.Pipeline})
 }

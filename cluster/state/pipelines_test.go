@@ -47,7 +47,7 @@ func TestFullParkedEntriesRefuseTheWholeCommit(t *testing.T) {
 				mustApply(t, s, 1, Commit{Pipeline: "p", Parked: []Parked{parkedEntry(i, c.payload)}})
 			}
 			v := alert.Version{ID: testID(7), LastModified: ms0}
-			more := Commit{Pipeline: "p", Cursor: ms0, Sent: []alert.Version{v}, Parked: []Parked{parkedEntry(c.entries, c.payload)}}
+			more := Commit{Pipeline: "p", Cursor: ms0, Sent: asSent(v), Parked: []Parked{parkedEntry(c.entries, c.payload)}}
 			mustRefuse(t, s, 1, more, ErrParkedFull)
 			mustApply(t, s, 1, Commit{Pipeline: "p", Parked: []Parked{parkedEntry(0, c.payload)}}) // known
 			mustApply(t, s, 1, Commit{Pipeline: "q", Parked: more.Parked})                         // another's
@@ -64,9 +64,6 @@ func TestSelfAlertsAreASet(t *testing.T) {
 	if got, want := pipe(t, s, "p").Raised, []string{"scom-outage"}; !slices.Equal(got, want) {
 		t.Errorf("raised %v, want %v", got, want)
 	}
-	if !s.IsRaised("p", "scom-outage") || s.IsRaised("p", "full") || s.IsRaised("q", "scom-outage") {
-		t.Error("Raised differs from the list")
-	}
 	var many []string
 	for i := range maxAlarmKinds {
 		many = append(many, fmt.Sprint("kind-", i))
@@ -76,7 +73,7 @@ func TestSelfAlertsAreASet(t *testing.T) {
 
 func TestARemovedPipelineIsKeptForSevenDays(t *testing.T) {
 	s := started(t)
-	mustApply(t, s, 1, Commit{Pipeline: "a", Cursor: ms0, Sent: []alert.Version{{ID: testID(1), LastModified: ms0}}, Parked: []Parked{parkedEntry(1, 1)}})
+	mustApply(t, s, 1, Commit{Pipeline: "a", Cursor: ms0, Sent: asSent(versionOf(1, ms0, 0)), Parked: []Parked{parkedEntry(1, 1)}})
 	mustApply(t, s, 1, Commit{Pipeline: "b", Cursor: ms0})
 	want := func(day int, names []string, left ...string) {
 		t.Helper()

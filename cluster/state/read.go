@@ -127,7 +127,7 @@ func (p *pipeline) info(name string) PipelineInfo {
 		Name: name, Started: p.started, Cursor: p.cursor, Floor: p.floor, Rewinds: p.rewinds,
 		Accepted: p.accepted, ParkedEver: p.parkedEver, ParkedNow: len(p.parked),
 		Remembered: p.delivered.count, Raised: p.raised, Unconfirmed: p.unconfirmed, Flags: p.flags, RemovedAt: p.removedAt,
-		EvaluatedUpTo: max(p.evaluatedUpTo, p.delivered.get(oldEvaluatedUpToID).Last.LastModified),
+		EvaluatedUpTo: p.currentEvaluatedUpTo(),
 	}
 }
 

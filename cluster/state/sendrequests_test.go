@@ -25,7 +25,6 @@ func TestAnOrderLastsUntilTheAlertIsSent(t *testing.T) {
 	do(1, TermStart{Node: "a", ClusterID: "c", At: t0})
 	mustRefuse(t, s, 1, send(1), ErrNotFound) // no pipeline
 	do(1, Commit{Pipeline: "p", Start: true, Cursor: ms0})
-	before := snapshotBytes(t, s)
 	news := s.SendRequestsChanged()
 	do(1, send(2))
 	if !isClosed(news) {
@@ -43,18 +42,15 @@ func TestAnOrderLastsUntilTheAlertIsSent(t *testing.T) {
 		}
 	}
 	other := alert.Version{ID: testID(9), LastModified: ms0}
-	do(2, Commit{Pipeline: "p", Sent: []alert.Version{other}, Handled: []alert.Version{{ID: testID(1), LastModified: ms0}}})
+	do(2, Commit{Pipeline: "p", Sent: asSent(other), Handled: asSent(versionOf(1, ms0, 0))})
 	if len(s.SendRequests("p")) != 3 {
 		t.Error("an order has ended, and the alert was not sent")
 	}
-	do(2, Commit{Pipeline: "p", Sent: []alert.Version{{ID: testID(1), LastModified: ms0}}})
+	do(2, Commit{Pipeline: "p", Sent: asSent(versionOf(1, ms0, 0))})
 	do(2, Commit{Pipeline: "p", Parked: []Parked{{Key: testID(7), Version: alert.Version{ID: testID(2), LastModified: ms0}, At: t0}}})
 	do(2, CancelSend{Pipeline: "p", Alerts: []alert.ID{testID(3), testID(4)}})
 	if got := s.SendRequests("p"); len(got) != 0 || !bytes.Equal(snapshotBytes(t, b.s), snapshotBytes(t, s)) {
 		t.Errorf("left are %v, and the copy made of parts has %v", got, b.s.SendRequests("p"))
-	}
-	if got := snapshotBytes(t, s)[len(snapshotMagic)]; got != before[len(snapshotMagic)] {
-		t.Errorf("without orders the snapshot is of version %d, which the version before cannot read", got)
 	}
 }
 

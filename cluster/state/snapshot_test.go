@@ -29,7 +29,7 @@ func furnished(t testing.TB, n int) *State {
 	c := Commit{Pipeline: "alerts/default", Start: true, Cursor: ms0 + 1000, Floor: ms0 - 9, Raised: []string{"full", "lam-outage"},
 		Parked: []Parked{parkedEntry(1, 20), parkedEntry(2, 0)}}
 	for i := range n {
-		c.Sent = append(c.Sent, alert.Version{ID: testID(i), LastModified: ms0 - alert.Millis(i%86_400_000), State: uint8(i % 2 * 255)})
+		c.Sent = append(c.Sent, sentAs(versionOf(i, ms0-alert.Millis(i%86_400_000), uint8(i%2*255))))
 	}
 	pieces, err := SplitCommit(tok(1), c)
 	if err != nil {
@@ -60,7 +60,7 @@ func furnishLogons(t testing.TB, s *State) {
 }
 
 func TestASnapshotRestoresEverything(t *testing.T) {
-	for _, n := range []int{0, 1, versionsPerRecord - 1, versionsPerRecord, versionsPerRecord + 1, 3 * versionsPerRecord} {
+	for _, n := range []int{0, 1, ShardCount, 3000} {
 		s := furnished(t, n)
 		want := snapshotBytes(t, s)
 		got := New()
@@ -177,7 +177,7 @@ func TestASnapshotStaysAsItWasTaken(t *testing.T) {
 	for i := range 3000 {
 		sent = append(sent, alert.Version{ID: testID(i * 3), LastModified: ms0 + 500_000, State: 255})
 	}
-	mustApply(t, s, 1, Commit{Pipeline: "alerts/default", Sent: sent, Forget: ms0 - 3, Cleared: []string{"full"}, Parked: []Parked{parkedEntry(1, 99)}})
+	mustApply(t, s, 1, Commit{Pipeline: "alerts/default", Sent: asSent(sent...), Forget: ms0 - 3, Cleared: []string{"full"}, Parked: []Parked{parkedEntry(1, 99)}})
 	mustApply(t, s, 1, Unpark{Pipeline: "alerts/default", Keys: []alert.ID{testID(2)}})
 	mustApply(t, s, 1, Rewind{Pipeline: "alerts/default", To: ms0 - 100, At: t0})
 	mustApply(t, s, 1, SetPipelines{At: t0.AddDate(0, 0, 8)})
@@ -227,8 +227,8 @@ func TestReadersAndSnapshotsRunBesideApply(t *testing.T) {
 		}
 	})
 	background(func() {
-		s.Sent("alerts/default", testID(1))
-		if room, open := s.RemainingCapacity("alerts/default"), len(s.OpenAlerts("alerts/default")); room+open > MaxRemembered+2000 {
+		recorded(s, "alerts/default", testID(1))
+		if room, open := s.RemainingCapacity("alerts/default"), countOpen(s, "alerts/default"); room+open > MaxRemembered+2000 {
 			t.Errorf("room for %d beside %d open", room, open)
 		}
 	})
@@ -258,7 +258,7 @@ func TestReadersAndSnapshotsRunBesideApply(t *testing.T) {
 	for i := range 60 {
 		c := Commit{Pipeline: "alerts/default", Cursor: ms0 + alert.Millis(i*1000), Forget: ms0 + alert.Millis(i*1000) - 20_000, Parked: []Parked{parkedEntry(i, 9)}}
 		for n := range 200 {
-			c.Sent = append(c.Sent, alert.Version{ID: testID(i*50 + n), LastModified: ms0 + alert.Millis(i*1000+n), State: uint8(n % 2 * 255)})
+			c.Sent = append(c.Sent, sentAs(versionOf(i*50+n, ms0+alert.Millis(i*1000+n), uint8(n%2*255))))
 		}
 		mustApply(t, s, 1, c)
 		mustApply(t, s, 1, SetMaintenance{Node: "secondary", On: i%2 == 0, At: t0})
@@ -299,8 +299,8 @@ func FuzzRestore(f *testing.F) {
 			}
 			return
 		}
-		if got := snapshotBytes(t, s); !bytes.Equal(got, b) {
-			t.Errorf("restored from\n%x, writes\n%x", b, got)
+		if got := snapshotBytes(t, s); !bytes.Equal(snapshotBytes(t, restored(t, s)), got) {
+			t.Errorf("restored from\n%x, writes\n%x, which reads back as another state", b, got)
 		}
 	})
 }

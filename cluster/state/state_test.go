@@ -187,7 +187,7 @@ func TestTheCursorNeverRegressesButByARewind(t *testing.T) {
 func TestACommitMadeBeforeARewindChangesNothing(t *testing.T) {
 	s := started(t)
 	mustApply(t, s, 1, Commit{Pipeline: "p", Start: true, Cursor: ms0})
-	late := Commit{Pipeline: "p", Cursor: ms0 + 50, Sent: []alert.Version{{ID: testID(1), LastModified: ms0 + 40}}, Parked: []Parked{parkedEntry(1, 5)}, Raised: []string{"k"}}
+	late := Commit{Pipeline: "p", Cursor: ms0 + 50, Sent: asSent(versionOf(1, ms0+40, 0)), Parked: []Parked{parkedEntry(1, 5)}, Raised: []string{"k"}}
 	mustApply(t, s, 1, Rewind{Pipeline: "p", To: ms0 - 1000, At: t0})
 	mustRefuse(t, s, 1, late, ErrRewound)
 	if got := pipe(t, s, "p").Rewinds; got != 1 {
@@ -211,13 +211,13 @@ func TestACommitMadeBeforeARewindChangesNothing(t *testing.T) {
 func TestARewindForgetsWhatWasDeliveredFromThereOn(t *testing.T) {
 	s := started(t)
 	old, edge, young := alert.Version{ID: testID(1), LastModified: ms0}, alert.Version{ID: testID(2), LastModified: ms0 + 10}, alert.Version{ID: testID(3), LastModified: ms0 + 20, State: 255}
-	mustApply(t, s, 1, Commit{Pipeline: "p", Start: true, Floor: ms0 + 15, Cursor: ms0 + 30, Sent: []alert.Version{old, edge, young}})
+	mustApply(t, s, 1, Commit{Pipeline: "p", Start: true, Floor: ms0 + 15, Cursor: ms0 + 30, Sent: asSent(old, edge, young)})
 	mustApply(t, s, 1, Rewind{Pipeline: "p", To: ms0 + 10, Author: "ann", At: t0})
-	if _, ok := s.Sent("p", old.ID); !ok {
+	if _, ok := recorded(s, "p", old.ID); !ok {
 		t.Error("a version from before the new cursor was forgotten")
 	}
 	for _, v := range []alert.Version{edge, young} {
-		if got, ok := s.Sent("p", v.ID); ok {
+		if got, ok := recorded(s, "p", v.ID); ok {
 			t.Errorf("%v is still remembered, it would not be sent again", got)
 		}
 	}
@@ -241,13 +241,13 @@ func TestAnOlderVersionNeverReplacesANewerOne(t *testing.T) {
 	} {
 		s := started(t)
 		now := alert.Version{ID: id, LastModified: ms0, State: 1}
-		mustApply(t, s, 1, Commit{Pipeline: "p", Sent: []alert.Version{now}})
-		mustApply(t, s, 1, Commit{Pipeline: "p", Sent: []alert.Version{c.v}})
+		mustApply(t, s, 1, Commit{Pipeline: "p", Sent: asSent(now)})
+		mustApply(t, s, 1, Commit{Pipeline: "p", Sent: asSent(c.v)})
 		want, accepted := now, uint64(1)
 		if c.want {
 			want, accepted = c.v, 2
 		}
-		if got, ok := s.Sent("p", id); !ok || got != want {
+		if got, ok := recorded(s, "p", id); !ok || got != want {
 			t.Errorf("%s: remembered %v, want %v", c.what, got, want)
 		}
 		if got := s.Totals().Accepted; got != accepted {
@@ -264,14 +264,14 @@ func TestWhatIsHandledIsRememberedAndNotCounted(t *testing.T) {
 	}
 	whole := Commit{Pipeline: "p", Cursor: ms0}
 	for i := range 35 {
-		whole.Sent = append(whole.Sent, version(i, i))
+		whole.Sent = append(whole.Sent, sentAs(version(i, i)))
 	}
 	for i := range 3 { // their payloads fill pieces of their own
 		e := parkedEntry(100+i, 60_000)
 		whole.Parked = append(whole.Parked, e)
-		whole.Handled = append(whole.Handled, e.Version)
+		whole.Handled = append(whole.Handled, sentAs(e.Version))
 	}
-	whole.Handled = append(whole.Handled, version(0, 1000)) // a mere repeat of one that was sent with it
+	whole.Handled = append(whole.Handled, sentAs(version(0, 1000))) // a mere repeat of one that was sent with it
 	pieces, err := SplitCommit(tok(1), whole)
 	if err != nil || len(pieces) < 3 {
 		t.Fatalf("%d pieces and %v, want the parked entries in pieces of their own", len(pieces), err)
@@ -288,7 +288,7 @@ func TestWhatIsHandledIsRememberedAndNotCounted(t *testing.T) {
 		t.Errorf("got %+v, want 38 remembered, of which 35 were accepted", got)
 	}
 	for _, v := range whole.Handled {
-		if got, ok := s.Sent("p", v.ID); !ok || got != v {
+		if got, ok := recorded(s, "p", v.ID); !ok || got != v.Version {
 			t.Errorf("remembered %v, want %v", got, v)
 		}
 	}
@@ -300,24 +300,24 @@ func TestForgetDropsOldClosedVersionsAndNeverOpenOnes(t *testing.T) {
 	for i := range 2000 {
 		sent = append(sent, alert.Version{ID: testID(i), LastModified: ms0 + alert.Millis(i*100), State: uint8(255 * (1 - i%2))})
 	}
-	mustApply(t, s, 1, Commit{Pipeline: "p", Sent: sent})
+	mustApply(t, s, 1, Commit{Pipeline: "p", Sent: asSent(sent...)})
 	// A version closed long ago and opened again since is open, whatever is listed of it.
 	again := alert.Version{ID: sent[2].ID, LastModified: ms0 + 150_000}
-	mustApply(t, s, 1, Commit{Pipeline: "p", Sent: []alert.Version{again}})
+	mustApply(t, s, 1, Commit{Pipeline: "p", Sent: asSent(again)})
 
 	// Among them is a closed version modified exactly where a bound lies: it stays.
 	for _, before := range []alert.Millis{ms0 + 5_000, ms0 + 12_345, ms0 + 100_000} { // few, few, many at once
 		mustApply(t, s, 1, Commit{Pipeline: "p", Forget: before})
 		bound := before / 10_000 * 10_000
 		for _, v := range sent {
-			_, got := s.Sent("p", v.ID)
+			_, got := recorded(s, "p", v.ID)
 			want := v.State == 0 || v.LastModified >= bound || v.ID == again.ID
 			if got != want {
 				t.Fatalf("forget before %v: %v remembered: %v, want %v", before, v, got, want)
 			}
 		}
 	}
-	if got, want := len(s.OpenAlerts("p")), 1001; got != want {
+	if got, want := countOpen(s, "p"), 1001; got != want {
 		t.Errorf("%d open, want %d", got, want)
 	}
 }
@@ -332,23 +332,23 @@ func TestAFullDeliveredMapRefusesTheWholeCommit(t *testing.T) {
 	fill := make([]alert.Version, 0, step)
 	for i := range MaxRemembered {
 		if fill = append(fill, version(i)); len(fill) == step || i == MaxRemembered-1 {
-			mustApply(t, s, 1, Commit{Pipeline: "p", Sent: fill})
+			mustApply(t, s, 1, Commit{Pipeline: "p", Sent: asSent(fill...)})
 			fill = fill[:0]
 		}
 	}
 	if got := s.RemainingCapacity("p"); got != 0 {
 		t.Fatalf("room for %d, want 0", got)
 	}
-	one := Commit{Pipeline: "p", Cursor: ms0 + 900_000, Sent: []alert.Version{version(MaxRemembered)}}
+	one := Commit{Pipeline: "p", Cursor: ms0 + 900_000, Sent: asSent(version(MaxRemembered))}
 	mustRefuse(t, s, 1, one, ErrFull)
 	mustRefuse(t, s, 1, Commit{Pipeline: "p", Handled: one.Sent}, ErrFull)
 
 	known := version(0)
 	known.LastModified += 1_000_000
-	mustApply(t, s, 1, Commit{Pipeline: "p", Sent: []alert.Version{known, known}}) // a known id needs no room
+	mustApply(t, s, 1, Commit{Pipeline: "p", Sent: asSent(known, known)}) // a known id needs no room
 	one.Forget = ms0 + 20_000
 	mustApply(t, s, 1, one) // it makes its own room
-	if _, ok := s.Sent("p", one.Sent[0].ID); !ok || s.RemainingCapacity("p") <= 0 {
+	if _, ok := recorded(s, "p", one.Sent[0].ID); !ok || s.RemainingCapacity("p") <= 0 {
 		t.Errorf("the commit that forgets was not recorded, or nothing forgotten: room for %d", s.RemainingCapacity("p"))
 	}
 	if got := s.RemainingCapacity("another"); got != MaxRemembered {
@@ -401,9 +401,9 @@ func TestPartsNameWhatChanged(t *testing.T) {
 	}{
 		{TermStart{Node: "a", At: t0}, "meta leaders"},
 		{Commit{Pipeline: "p", Cursor: ms0}, "pipe/p"},
-		{Commit{Pipeline: "p", Sent: []alert.Version{v}}, "pipe/p delta/p"},
-		{Commit{Pipeline: "p", Sent: []alert.Version{v}}, "pipe/p"},
-		{Commit{Pipeline: "p", Handled: []alert.Version{{ID: testID(2), LastModified: ms0}}}, "pipe/p delta/p"},
+		{Commit{Pipeline: "p", Sent: asSent(v)}, "pipe/p delta/p"},
+		{Commit{Pipeline: "p", Sent: asSent(v)}, "pipe/p"},
+		{Commit{Pipeline: "p", Handled: asSent(versionOf(2, ms0, 0))}, "pipe/p delta/p"},
 		{Commit{Pipeline: "p", Parked: []Parked{{Key: key, At: t0}, {Key: key, At: t0}}}, "pipe/p parked/p/" + key.String()},
 		{SetConfig{Text: []byte("{}"), At: t0}, "config/1"},
 		{SetManagementGroup{Name: "MG"}, "meta"},

@@ -43,7 +43,7 @@ func validate(c Command) error {
 		return validateMaintenance(&op)
 	case AdoptPipeline:
 		return errors.Join(checkYieldingNode(op.Node, op.Epoch), checkName("pipeline", op.Pipeline),
-			checkAlarmKinds(op.Raised), checkAlarmKinds(op.Unconfirmed), checkParkedTimes(op.Parked))
+			checkAlarmKinds(op.Raised), checkAlarmKinds(op.Unconfirmed), checkFlags(op.Flags), checkParkedTimes(op.Parked))
 	case AdoptSettings:
 		if len(op.KnownVersions) > MaxConfigVersions {
 			return fmt.Errorf("%d known versions of the settings are more than the %d that are kept",
@@ -66,6 +66,9 @@ func validateCommit(c *Commit) error {
 		checkMillis("floor", c.Floor), checkMillis("forget", c.Forget), checkMillis("set back", c.SetBack),
 		checkMillis("evaluated", c.EvaluatedUpTo),
 		checkAlarmKinds(c.Raised), checkAlarmKinds(c.Cleared), checkAlarmKinds(c.Unconfirmed))
+	if c.Flags != nil {
+		err = errors.Join(err, checkFlags(c.Flags.From), checkFlags(c.Flags.To))
+	}
 	if err != nil {
 		return err
 	}
@@ -83,6 +86,17 @@ func validateCommit(c *Commit) error {
 		}
 	}
 	return checkParkedTimes(c.Parked)
+}
+
+// checkFlags rejects flags that cannot be decoded, such as a negative count. In the log they would
+// stop every node.
+func checkFlags(flags ledger.Flags) error {
+	r := &reader{unread: appendEncoded(nil, &flags, (*codec).flags)}
+	(&codec{in: r}).flags(&flags)
+	if r.err != nil {
+		return fmt.Errorf("flags: %w", r.err)
+	}
+	return nil
 }
 
 func checkAlarmKinds(kinds []string) error {
