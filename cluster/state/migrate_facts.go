@@ -45,8 +45,9 @@ func (p *pipeline) withOldFacts(id alert.ID) ledger.Entry {
 	timeOf := func(phrase string) alert.Millis { return p.delivered.get(oldID(id, phrase)).Last.LastModified }
 
 	if at := timeOf(oldSentRepeatPhrase); at != 0 && e.Last.Exists() && !e.Last.Repeat.IsCounted {
-		// Only the lowest six bits of the count were kept. A higher count looks like a new repeat.
-		e.Last.Repeat = alert.Repeat{At: at.Add(-35 * day), Count: uint32(at >> 4 & 63), IsCounted: true}
+		// Only the lowest six bits of the count were kept, so it is not IsCounted yet.
+		e.Last.Repeat.At = at.Add(-35 * day)
+		e.Last.Repeat.Count = uint32(at >> 4 & 63)
 	}
 	if bits := timeOf(oldBaselinePhrase); bits != 0 && e.Baseline.Kind == ledger.NoBaseline {
 		e.Baseline = oldBaseline(bits)

@@ -6,7 +6,7 @@ type Repeat struct {
 	At    Millis // when the rule last repeated; zero if it never has
 	Count uint32
 	// IsCounted is false if Count and At are unknown, because the alert is a monitor's, or was sent
-	// without reminders.
+	// without reminders. It is also false, although At is set, for a count that release 0.7.0 has shortened.
 	IsCounted bool
 	// Unreported is set if a mute has withheld a repeat, and no event has reported the fault since.
 	// The next repeat is then sent even if no pause precedes it.

@@ -47,6 +47,10 @@ func withRepeatsOf(a *alert.Alert, repeat alert.Repeat) alert.Repeat {
 // page.
 func repeatsBefore(a *alert.Alert, last ledger.Last) alert.Repeat {
 	repeat := last.Repeat
+	if !repeat.IsCounted && repeat.At != 0 { // release 0.7.0 has stored only the count's lowest six bits
+		repeat.Count += uint32(max(a.RepeatCount-int64(repeat.Count), 0)) &^ 63
+		repeat.IsCounted = true
+	}
 	// A row from after the last repeat is not stale, so its lower count is real, as after a restore of
 	// SCOM's database. The stored count would hide every failure until the alert has caught up.
 	if uint32(a.RepeatCount) < repeat.Count && alert.MillisOf(a.LastModified) > repeat.At {
