@@ -55,7 +55,6 @@ func FilledState(t testing.TB) *state.State {
 		Console:    "scom1",
 		Node:       "primary",
 	})
-	apply(state.PasswordMark{Account: `CONTOSO\svc`, SecretHash: 8, At: at})
 	for _, host := range []string{"web01", "db*"} {
 		apply(state.SetMute{Mute: state.Mute{
 			ID:      fmt.Sprintf("%x", host),

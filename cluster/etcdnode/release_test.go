@@ -111,7 +111,8 @@ func TestAMachineThatAReleaseHasRetiredFindsItsKey(t *testing.T) {
 	})
 }
 
-// Nodes of a release go on reading what later ones write next to them: the same state is stored in the same bytes.
+// The parts that have kept their format are stored in the same bytes, because nothing else would
+// tell an earlier release that they have changed.
 func TestPartsAreWrittenAsEachReleaseReadsThem(t *testing.T) {
 	eachRelease(t, func(t *testing.T, k kept) {
 		r := newReplica()
@@ -131,45 +132,21 @@ func TestPartsAreWrittenAsEachReleaseReadsThem(t *testing.T) {
 				continue
 			case dirRetired: // no part of the state
 				now = encodeJSON(keptRetired)
-			case dirBase:
-				store, shard, err := parseStoreKey(dirBase, it.Key)
-				if err != nil {
-					t.Fatal(err)
-				}
-				if len(r.deltas[store]) > 0 {
-					continue // they are in by now
-				}
-				now = r.state.EncodeShard(pipes[store], uint8(shard))
-			case dirDelta: // the last ones are those of the commits 300 to 304
-				store, seq, err := parseStoreKey(dirDelta, it.Key)
-				if err != nil {
-					t.Fatal(err)
-				}
-				last := uint64(0)
-				for s := range r.deltas[store] {
-					last = max(last, s)
-				}
-				if pipes[store] != "alerts/default" || seq+5 <= last {
-					continue
-				}
-				now = state.EncodeDelta(sent(304 - int(last-seq)))
+			case dirBase, dirDelta, dirPipeline, "password-marks/": // these formats are only read
+				continue
 			default:
 				st, err := r.toStoredPart(it, pipes)
 				if err != nil {
 					t.Fatal(err)
 				}
 				now = r.state.ExportPart(st.Part).Content
-				if st.Part.Kind == state.PartPipeline {
-					info, _ := r.state.Pipeline(st.Part.Pipeline)
-					now = pipelineValue{store: r.stores[st.Part.Pipeline], deliveredCount: info.Remembered, content: now}.encode()
-				}
 			}
 			compared[dir]++
 			if !bytes.Equal(now, it.Value) {
 				t.Errorf("%s is written as other bytes", it.Key)
 			}
 		}
-		if len(compared) < 13 {
+		if len(compared) < 10 {
 			t.Errorf("compared only %v", compared)
 		}
 	})
@@ -283,7 +260,7 @@ func filled(t *testing.T, c *clustertest.Cluster) {
 			Node:       "primary",
 		})
 	}
-	for _, op := range statetest.MutesAndMarks("kept") {
+	for _, op := range statetest.Mutes("kept") {
 		do(op)
 	}
 	for i := range 55 {

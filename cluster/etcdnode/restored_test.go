@@ -285,20 +285,15 @@ func TestWhatWasRemovedSinceABackupStaysRemoved(t *testing.T) {
 	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 		n, now := c.Node("primary"), time.Now().UTC()
 		must(t, n, state.SetMute{Mute: state.Mute{ID: "a", Until: now.Add(time.Hour)}})
-		must(t, n, state.PasswordMark{Account: "svc", At: now, WorkedAt: now})
 		restore := r.etcd.backup()
 		must(t, n, state.SetMute{Mute: state.Mute{ID: "a", Until: now}})
 		must(t, n, state.SetMute{ForgetBefore: now.Add(time.Second)})
-		must(t, n, state.Downgrade{}) // removes the password marks
 		epoch := n.View().Token.Epoch.Number
 
 		restore()
 		c.Eventually(time.Minute, "a new epoch", func() bool { return n.View().Token.Epoch.Number > epoch })
 		if got := n.View().State.Mutes(); len(got) > 0 {
 			t.Errorf("got %+v, want no mute", got)
-		}
-		if got, found := n.View().State.PasswordMark("svc"); found {
-			t.Errorf("got %+v, want no password mark", got)
 		}
 	})
 }

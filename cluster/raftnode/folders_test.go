@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"archive/tar"
+	"bytes"
 	"compress/gzip"
 	"crypto/sha256"
 	"errors"
@@ -18,7 +19,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/cluster"
-	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/state"
 	"scomconnector/cluster/state/statetest"
 	"scomconnector/poller/alert"
@@ -43,12 +43,8 @@ func TestFoldersOfEveryReleaseOpenWhole(t *testing.T) {
 		name := strings.TrimSuffix(path, ".tar.gz")
 		t.Run(filepath.Base(name), func(t *testing.T) {
 			dir := unpack(t, path)
-			want, err := os.ReadFile(name + ".sum")
-			if err != nil {
-				t.Fatal(err)
-			}
-			if got := sumOfState(t, dir); got != string(want) {
-				t.Errorf("the state that it makes has the sum\n%s, and had\n%s", got, want)
+			if !bytes.Equal(snapshotOfFolder(t, dir), snapshotOfRelease(t, name)) {
+				t.Error("it makes another state than it did in its release")
 			}
 			solo(t, dir, func(n *Node, term cluster.Term) {
 				before := count(n)
@@ -81,18 +77,45 @@ func handedOver(t *testing.T, s *state.State) {
 	}
 }
 
-// sumOfState is of the state as a stopped folder has it, in the form of a snapshot.
-func sumOfState(t *testing.T, dir string) string {
+// snapshotOfFolder returns the state that a stopped folder has.
+func snapshotOfFolder(t *testing.T, dir string) []byte {
 	t.Helper()
-	sum := sha256.New()
+	var snapshot bytes.Buffer
 	err := Export(soloConfig(dir), hclog.NewNullLogger(), func(c cluster.ExportedState) error {
-		_, err := c.State.Snapshot().WriteTo(sum)
+		_, err := c.State.Snapshot().WriteTo(&snapshot)
 		return err
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return fmt.Sprintf("%x\n", sum.Sum(nil))
+	return snapshot.Bytes()
+}
+
+// snapshotOfRelease returns the state that the folder made in its release, converted to the present
+// format. The release's sum shows that the kept snapshot is that state.
+func snapshotOfRelease(t *testing.T, name string) []byte {
+	t.Helper()
+	packed, err := os.ReadFile(name + ".snapshot.gz")
+	if err != nil {
+		t.Fatal(err)
+	}
+	z, err := gzip.NewReader(bytes.NewReader(packed))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := state.New()
+	sum := sha256.New()
+	if err := s.Restore(io.TeeReader(z, sum)); err != nil {
+		t.Fatal(err)
+	}
+	if want, err := os.ReadFile(name + ".sum"); err != nil || fmt.Sprintf("%x\n", sum.Sum(nil)) != string(want) {
+		t.Fatalf("the snapshot has the sum %x, want %s (%v)", sum.Sum(nil), want, err)
+	}
+	var converted bytes.Buffer
+	if _, err := s.Snapshot().WriteTo(&converted); err != nil {
+		t.Fatal(err)
+	}
+	return converted.Bytes()
 }
 
 func keep(t *testing.T, name string) {
@@ -101,22 +124,27 @@ func keep(t *testing.T, name string) {
 		commitN(t, term, 0, 200)
 		fillToLimits(t, n, term, "before")
 		amendToLimits(t, n, term, 'b')
-		addMutesAndMarks(t, term, "before")
+		addMutes(t, term, "before")
 		if err := n.raft.inst.Load().raft.Snapshot().Error(); err != nil {
 			t.Fatal(err)
 		}
 		commitN(t, term, 200, 230)
 		fillToLimits(t, n, term, "after")
 		amendToLimits(t, n, term, 'a')
-		addMutesAndMarks(t, term, "after")
+		addMutes(t, term, "after")
 		archiveNow(t, n)
 	})
 	pack(t, dir, name+".tar.gz")
-	f, err := os.OpenFile(name+".sum", os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
-	if err != nil {
+	// pack has failed if the release was kept before.
+	snapshot := snapshotOfFolder(t, dir)
+	var packed bytes.Buffer
+	z := gzip.NewWriter(&packed)
+	_, err := z.Write(snapshot)
+	if err := errors.Join(err, z.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err = f.WriteString(sumOfState(t, dir)); errors.Join(err, f.Close()) != nil {
+	sum := fmt.Appendf(nil, "%x\n", sha256.Sum256(snapshot))
+	if err := errors.Join(os.WriteFile(name+".snapshot.gz", packed.Bytes(), 0o644), os.WriteFile(name+".sum", sum, 0o644)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -220,7 +248,7 @@ func amendToLimits(t *testing.T, n *Node, term cluster.Term, part byte) {
 	amend := state.Commit{Pipeline: "p", SetBack: at - 60_000, Overwrites: true}
 	for i := range 1000 {
 		id := alert.ID{part, byte(i >> 8), byte(i), 3}
-		sent.Sent = append(sent.Sent, clustertest.Sent(alert.Version{ID: id, LastModified: at})...)
+		sent.Sent = append(sent.Sent, ledger.Last{Version: alert.Version{ID: id, LastModified: at}, Delivery: ledger.Sent})
 		amend.Handled = append(amend.Handled, ledger.Last{
 			Version:  alert.Version{ID: id, LastModified: at - 60_000, State: uint8(i)},
 			Delivery: ledger.Sent,
@@ -239,8 +267,8 @@ func amendToLimits(t *testing.T, n *Node, term cluster.Term, part byte) {
 	}
 }
 
-func addMutesAndMarks(t *testing.T, term cluster.Term, part string) {
-	for _, op := range statetest.MutesAndMarks(part) {
+func addMutes(t *testing.T, term cluster.Term, part string) {
+	for _, op := range statetest.Mutes(part) {
 		if res, err := term.Propose(t.Context(), op); err != nil || res.Err != nil {
 			t.Fatalf("%T: %v, %v", op, err, res.Err)
 		}

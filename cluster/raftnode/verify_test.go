@@ -19,10 +19,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"scomconnector/cluster"
-	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 	"scomconnector/test/testmain"
 )
 
@@ -73,7 +73,8 @@ func commitN(t testing.TB, term cluster.Term, from, to int) {
 }
 
 func entryOf(i int) state.Op {
-	return state.Commit{Pipeline: "p", Sent: clustertest.Sent(alert.Version{ID: alert.ID{byte(i >> 8), byte(i)}, LastModified: alert.Millis(i + 1)})}
+	v := alert.Version{ID: alert.ID{byte(i >> 8), byte(i)}, LastModified: alert.Millis(i + 1)}
+	return state.Commit{Pipeline: "p", Sent: []ledger.Last{{Version: v, Delivery: ledger.Sent}}}
 }
 
 func count(n *Node) int {

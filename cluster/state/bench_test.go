@@ -71,11 +71,9 @@ func BenchmarkApply500(b *testing.B) {
 
 func BenchmarkEncode500(b *testing.B) {
 	c := Command{Token: tok(1), Op: batchOf(0)}
-	var buf []byte
 	b.ReportAllocs()
 	for b.Loop() {
-		var err error
-		if buf, err = encodeTo(buf[:0], c); err != nil {
+		if _, err := Encode(c); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -195,8 +195,7 @@ var opCodecs = map[opKind]func(*codec, Op) Op{
 			f.millis(&x.SeenModified)
 		})
 	}),
-	kindNoteLogon:      opCodec((*codec).noteLogon),
-	kindUncheckedLogon: opCodec((*codec).noteLogon),
+	kindNoteLogon: opCodec((*codec).noteLogon),
 	kindSend: opCodec(func(f *codec, x *Send) {
 		f.string(&x.Pipeline)
 		f.sendRequest(&x.Request)
@@ -205,7 +204,6 @@ var opCodecs = map[opKind]func(*codec, Op) Op{
 		f.string(&x.Pipeline)
 		codeList(f, &x.Alerts, len(alert.ID{}), (*codec).id)
 	}),
-	kindPasswordMark:    opCodec((*codec).passwordMark),
 	kindSetMute:         opCodec((*codec).setMute),
 	kindSetExtendedMute: opCodec((*codec).setExtendedMute),
 }
@@ -248,7 +246,10 @@ func (f *codec) parked(x *Parked) {
 func (f *codec) noteLogon(x *NoteLogon) {
 	f.string(&x.Account)
 	codeUnsigned(f, &x.SecretHash)
-	codeField(f, &x.Event, appendByte, (*reader).logonEvent)
+	codeUnsigned(f, &x.Event)
+	if f.in != nil && !x.Event.isValid() && x.Event != oldLogonBegun {
+		f.in.fail(errNumber)
+	}
 	f.time(&x.At)
 	f.time(&x.Until)
 	f.string(&x.Reason, &x.Console, &x.Node)
@@ -257,7 +258,8 @@ func (f *codec) noteLogon(x *NoteLogon) {
 func (f *codec) logon(x *LogonBlock) {
 	f.string(&x.Account)
 	codeUnsigned(f, &x.SecretHash)
-	f.number(&x.Rejections, &x.OpenAttempts)
+	f.number(&x.Rejections)
+	f.oldLogonAttempts(x)
 	f.time(&x.At)
 	f.time(&x.Until)
 	f.string(&x.Reason, &x.Console, &x.Node)
@@ -272,11 +274,6 @@ func (f *codec) request(x *CloseRequest) {
 	f.bool(&x.InDoubt)
 	f.string(&x.Comment)
 	codeList(f, &x.Fields, 2, func(f *codec, x *Field) { f.string(&x.Name, &x.Value) })
-	for i := range x.Fields {
-		if f.in != nil && i > 0 && x.Fields[i].Name <= x.Fields[i-1].Name {
-			f.in.fail(errOrder)
-		}
-	}
 }
 
 // requestSummary codes the fields of a request that are kept after it has completed.

@@ -43,8 +43,7 @@ func (f *codec) lasts(list *[]ledger.Last) {
 		if hasRepeat {
 			f.repeat(&x.Repeat)
 		}
-		isCanonical := hasRepeat == (x.Repeat != alert.Repeat{})
-		if f.in != nil && (!isValidLast(x) || !isCanonical) {
+		if f.in != nil && !isValidLast(x) {
 			f.in.fail(errNumber)
 		}
 		prev = x.LastModified

@@ -69,7 +69,6 @@ func everyOp() []Op {
 			Node:       "primary",
 		},
 		NoteLogon{Account: "a", Event: LogonAccepted},
-		NoteLogon{Account: "a", SecretHash: 7, Event: LogonUnchecked, At: t0, Node: "primary"},
 		Send{Pipeline: "alerts/default", Request: SendRequest{Alert: testID(1), From: "ann", At: t0}},
 		Send{Pipeline: "p", Request: SendRequest{Alert: testID(1)}},
 		CancelSend{Pipeline: "alerts/default", Alerts: []alert.ID{testID(1), testID(2)}},
@@ -86,8 +85,6 @@ func everyOp() []Op {
 			}}},
 			Flags: &ledger.FlagEdit{From: ledger.Flags{Replay: true}, To: sampleFlags}},
 		AdoptPipeline{Node: "n", Pipeline: "p", Unconfirmed: []string{"full"}, Flags: sampleFlags},
-		PasswordMark{Account: `CONTOSO\svc`, SecretHash: 1<<16 - 1, At: t0, WorkedAt: t0.Add(-2 * time.Hour), FailingSince: t0.Add(-time.Hour)},
-		PasswordMark{Account: "a"},
 		SetMute{ForgetBefore: t0.AddDate(0, 0, -7), Mute: Mute{ID: "3f9a", From: t0, Until: t0.Add(8 * time.Hour), Host: "web01", Alert: "Disk full",
 			Destination: "pager", SettingsVersion: 4, Alarms: true, By: "ann", Comment: "disk swap"}},
 		SetMute{Mute: Mute{ID: "a", All: true}},
@@ -125,12 +122,12 @@ func TestKindsAreKnownUpToTheHighest(t *testing.T) {
 func TestEveryCommandReadsBackAsItWas(t *testing.T) {
 	for _, op := range everyOp() {
 		c := Command{Token: tok(1 << 40), Op: op}
-		b, err := encodeTo([]byte("before"), c)
+		b, err := Encode(c)
 		if err != nil {
 			t.Errorf("encode %+v: %v", op, err)
 			continue
 		}
-		got, err := Decode(bytes.TrimPrefix(b, []byte("before")))
+		got, err := Decode(b)
 		if err != nil || !reflect.DeepEqual(got, c) {
 			t.Errorf("got %+v, %v\nwant %+v", got, err, c)
 		}
@@ -270,8 +267,6 @@ func TestDecodeTellsNewerFromDamaged(t *testing.T) {
 	}
 	damaged := map[string][]byte{
 		"longer": append(bytes.Clone(good), 0),
-		// Term 300 is ac 02; ac 82 00 says the same in three bytes.
-		"number not minimal": bytes.Replace(good, []byte{0xac, 2}, []byte{0xac, 0x82, 0}, 1),
 	}
 	for n := range good {
 		damaged[fmt.Sprint("cut at ", n)] = good[:n]

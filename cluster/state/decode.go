@@ -29,9 +29,6 @@ func Decode(data []byte) (Command, error) {
 	c := Command{Token: r.token()}
 	if codeOp, known := opCodecs[k]; known {
 		c.Op = codeOp(&codec{in: r}, nil)
-		if c.Op.kind() != k {
-			r.fail(errNumber)
-		}
 	} else if decodeOld, known := oldOps[k]; known {
 		c.Op = decodeOld(&codec{in: r})
 	} else {
@@ -39,6 +36,9 @@ func Decode(data []byte) (Command, error) {
 	}
 	if err := r.finish(); err != nil {
 		return Command{}, fmt.Errorf("decode command of kind %d: %w", k, err)
+	}
+	if op, ok := c.Op.(NoteLogon); ok && op.Event == oldLogonBegun {
+		c.Op = obsolete{}
 	}
 	return c, nil
 }
@@ -49,14 +49,9 @@ func (r *reader) previousNames() map[string]string {
 		return nil
 	}
 	m := make(map[string]string, min(n, MaxPipelines))
-	last := ""
-	for i := range n {
+	for range n {
 		name := r.string()
-		if i > 0 && name <= last {
-			r.fail(errOrder)
-		}
 		m[name] = r.string()
-		last = name
 	}
 	return m
 }

@@ -1,51 +1,12 @@
 package state
 
 import (
-	"encoding/binary"
-	"math/rand/v2"
 	"slices"
 	"testing"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/ledger"
 )
-
-// Ids are mostly random, but those that a database makes one after the other differ in a few bytes only.
-func TestFindInIDsOfAnyKind(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 2))
-	for kind, next := range map[string]func(i int) alert.ID{
-		"random": func(int) (id alert.ID) {
-			binary.BigEndian.PutUint64(id[:8], r.Uint64()>>4)
-			binary.BigEndian.PutUint64(id[8:], r.Uint64())
-			return id
-		},
-		"counted at the end":       func(i int) alert.ID { return alert.ID{0: 7, 1: 200, 14: byte(i >> 8), 15: byte(i)} },
-		"counted at the beginning": func(i int) alert.ID { return alert.ID{2: byte(i >> 8), 3: byte(i), 9: 4} },
-		"all at the top":           func(i int) alert.ID { return alert.ID{0x0F, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, byte(i >> 8), byte(i)} },
-	} {
-		for _, n := range []int{0, 1, 2, 3, 5, 17, 500} {
-			var list []deliveredEntry
-			for i := range 2 * n {
-				list = append(list, deliveredEntry{id: next(i)})
-			}
-			slices.SortFunc(list, func(a, b deliveredEntry) int { return compareIDs(a.id, b.id) })
-			var there []deliveredEntry
-			for i, e := range list {
-				if i%2 == 0 {
-					there = append(there, e)
-				}
-			}
-			for i, e := range list {
-				if at, found := searchEntries(there, e.id); at != (i+1)/2 || found != (i%2 == 0) {
-					t.Fatalf("%s, number %d of %d: got %d, %v", kind, i, len(list), at, found)
-				}
-			}
-			if at, found := searchEntries(there, next(3000)); found || at > len(there) {
-				t.Fatalf("%s: got %d, %v for an id that is not there", kind, at, found)
-			}
-		}
-	}
-}
 
 func TestShardsAreEvenForSequentialIDs(t *testing.T) {
 	for _, at := range []int{0, 3, 7, 8, 10, 15} { // where SQL Server and others count

@@ -31,13 +31,13 @@ const (
 	kindOldCommitRewound   opKind = 17
 	kindBegin              opKind = 18
 	kindNoteLogon          opKind = 19
-	kindUncheckedLogon     opKind = 20 // a NoteLogon of LogonUnchecked
+	kindOldUncheckedLogon  opKind = 20
 	kindSend               opKind = 21
 	kindCancelSend         opKind = 22
 	kindOldRewindKeeping   opKind = 23
 	kindOldAmend           opKind = 24
 	kindOldDowngrade       opKind = 25
-	kindPasswordMark       opKind = 26
+	kindOldPasswordMark    opKind = 26
 	kindSetMute            opKind = 27
 	kindSetExtendedMute    opKind = 28 // a SetMute whose mute IsExtended
 	kindAccept             opKind = 29
@@ -79,20 +79,13 @@ func (Begin) kind() opKind              { return kindBegin }
 func (Send) kind() opKind               { return kindSend }
 func (CancelSend) kind() opKind         { return kindCancelSend }
 func (Commit) kind() opKind             { return kindCommit }
-func (PasswordMark) kind() opKind       { return kindPasswordMark }
+func (NoteLogon) kind() opKind          { return kindNoteLogon }
 
 func (op Accept) kind() opKind {
 	if op.MergesEqual {
 		return kindAcceptMerging
 	}
 	return kindAccept
-}
-
-func (l NoteLogon) kind() opKind {
-	if l.Event == LogonUnchecked {
-		return kindUncheckedLogon
-	}
-	return kindNoteLogon
 }
 
 func (r Rewind) kind() opKind {
@@ -112,29 +105,18 @@ func (op SetMute) kind() opKind {
 // Encode returns c as bytes for the log. It fails if a field is out of bounds, or the command is
 // longer than MaxCommandBytes. Decode accepts the result, in all later releases too.
 func Encode(c Command) ([]byte, error) {
+	if err := validate(c); err != nil {
+		return nil, fmt.Errorf("encode command: %w", err)
+	}
 	size := 256
 	if op, ok := c.Op.(Commit); ok {
 		size += 20 * (len(op.Sent) + len(op.Handled))
 	}
-	return encodeTo(make([]byte, 0, size), c)
-}
-
-// encodeTo appends the encoding of c to dst. On an error it returns dst unchanged.
-func encodeTo(dst []byte, c Command) ([]byte, error) {
-	if err := validate(c); err != nil {
-		return dst, fmt.Errorf("encode command: %w", err)
-	}
-	out := appendCommand(dst, c)
-	if n := len(out) - len(dst); n > MaxCommandBytes {
-		return dst, fmt.Errorf("encode command: %d bytes are more than the %d a command may have", n, MaxCommandBytes)
+	out := appendCommand(make([]byte, 0, size), c)
+	if len(out) > MaxCommandBytes {
+		return nil, fmt.Errorf("encode command: %d bytes are more than the %d a command may have", len(out), MaxCommandBytes)
 	}
 	return out, nil
-}
-
-func appendOp(dst []byte, op Op) []byte {
-	f := codec{out: dst}
-	opCodecs[op.kind()](&f, op)
-	return f.out
 }
 
 func appendPreviousNames(dst []byte, names map[string]string) []byte {
@@ -146,5 +128,7 @@ func appendPreviousNames(dst []byte, names map[string]string) []byte {
 }
 
 func appendCommand(dst []byte, c Command) []byte {
-	return appendOp(appendToken(append(dst, commandVersion, byte(c.Op.kind())), c.Token), c.Op)
+	f := codec{out: appendToken(append(dst, commandVersion, byte(c.Op.kind())), c.Token)}
+	opCodecs[c.Op.kind()](&f, c.Op)
+	return f.out
 }

@@ -39,12 +39,17 @@ func fill(t *testing.T, v reflect.Value) {
 	case v.Type() == reflect.TypeFor[time.Time]():
 		v.Set(reflect.ValueOf(t0))
 	case v.Kind() == reflect.Struct:
-		unstored := []string{"Unconfirmed", "Inherited", "LastTry", "Server", "Summary", "ResponseText"}
+		unstored := []string{"Unconfirmed", "Inherited", "LastTry", "Server", "Summary", "ResponseText", "Error"}
 		for i := range v.NumField() {
 			field := v.Type().Field(i)
 			isUnstored := v.Type() == reflect.TypeFor[ledger.Fault]() && slices.Contains(unstored, field.Name)
 			if field.IsExported() && !isUnstored {
 				fill(t, v.Field(i))
+			}
+		}
+		if faults, ok := v.Addr().Interface().(*ledger.Faults); ok { // only Page has an OnlyAlert
+			for _, fault := range []*ledger.Fault{&faults.Poll, &faults.Post, &faults.Connect} {
+				fault.OnlyAlert = alert.ID{}
 			}
 		}
 	case v.Kind() == reflect.Pointer:

@@ -166,7 +166,7 @@ func (h *history) maintenance(at time.Time) Op {
 
 func (h *history) logon() Op {
 	at := t0.Add(time.Duration(h.now-ms0) * time.Millisecond)
-	return NoteLogon{Account: h.node(), SecretHash: uint16(h.IntN(3)), Event: LogonEvent(1 + h.IntN(4)),
+	return NoteLogon{Account: h.node(), SecretHash: uint16(h.IntN(3)), Event: []LogonEvent{LogonRejected, LogonRejected, LogonAccepted}[h.IntN(3)],
 		At: at, Until: at.Add(time.Duration(h.IntN(60)) * time.Second),
 		Reason: "401", Console: "scom1", Node: h.node()}
 }

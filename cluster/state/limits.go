@@ -64,13 +64,9 @@ const (
 	maxReasonBytes   = 1 << 10 // a longer response from SCOM to a close request is truncated
 	// maxMaintenance bounds the nodes in maintenance. It is below maxNotes, because Merge adds a
 	// note for each of them, besides its other notes.
-	maxMaintenance   = 32
-	maxLogons        = 64             // pairs of account and secret
-	maxPasswordMarks = 64             // one for each account
-	logonRetention   = 24 * time.Hour // counted from the later of LogonBlock.At and Until
-	// maxUnknownOutcomes is the number of consecutive logon attempts without an outcome at which
-	// logons pause. An attempt has no outcome if its node was killed during it.
-	maxUnknownOutcomes = 2
+	maxMaintenance = 32
+	maxLogons      = 64             // pairs of account and secret
+	logonRetention = 24 * time.Hour // counted from the later of LogonBlock.At and Until
 
 	// bucketMillis is the granularity with which closed versions are forgotten.
 	bucketMillis = 10_000

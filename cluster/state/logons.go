@@ -10,43 +10,39 @@ import (
 )
 
 // LogonBlock records that a logon with one secret of an account was rejected. All nodes use it to
-// avoid locking the account. Only earlier releases also record the attempts in progress.
+// avoid locking the account.
 type LogonBlock struct {
 	Account string // as configured; compared without regard to case
 	// SecretHash distinguishes the account's secrets. It is short on purpose, so that it does not
 	// help to guess a password.
-	SecretHash   uint16
-	Rejections   uint64    // consecutive rejections
-	OpenAttempts uint64    // attempts since the last outcome whose own outcome is unknown
-	At           time.Time // time of the last rejection, or else of the first attempt
-	Until        time.Time // no node may try before this time; zero if there is no pause
-	Reason       string    // the console's response
-	Console      string
-	Node         string // the node that was rejected
+	SecretHash uint16
+	Rejections uint64    // consecutive rejections
+	At         time.Time // time of the last rejection
+	Until      time.Time // no node may try before this time; zero if there is no pause
+	Reason     string    // the console's response
+	Console    string
+	Node       string // the node that was rejected
 }
 
-// LogonEvent is a step or the outcome of a logon attempt.
+// LogonEvent is the outcome of a logon attempt.
 type LogonEvent uint8
 
-// The events of a logon attempt.
+// These numbers are stored, and must not change. Earlier releases have used 1 and 4.
 const (
-	LogonBegun     LogonEvent = iota + 1 // the attempt is about to be made
-	LogonRejected                        // the console rejected the credentials
-	LogonAccepted                        // the console accepted the credentials; removes the LogonBlock
-	LogonUnchecked                       // nothing checked the credentials, as with a wrong URL; cancels the attempt
+	LogonRejected LogonEvent = 2 // the console rejected the credentials
+	LogonAccepted LogonEvent = 3 // the console accepted the credentials; removes the LogonBlock
 )
 
+func (e LogonEvent) isValid() bool { return e == LogonRejected || e == LogonAccepted }
+
 // NoteLogon records a logon event, so that no node retries credentials that SCOM has just rejected.
-//
-// LogonBegun is rejected with ErrStale during a pause. If the previous attempt has no outcome
-// either, it starts a pause that lasts until Until. A LogonRejected that is no newer than the
-// recorded rejection changes nothing.
+// A LogonRejected that is no newer than the recorded rejection changes nothing.
 type NoteLogon struct {
 	Account    string
 	SecretHash uint16
 	Event      LogonEvent
 	At         time.Time
-	Until      time.Time // for LogonBegun and LogonRejected
+	Until      time.Time // for LogonRejected
 	Reason     string
 	Console    string
 	Node       string
@@ -93,63 +89,31 @@ func (ls *logonBlocks) recordEvent(op *NoteLogon) (Result, Parts) {
 		return Result{}, partsOf(Part{Kind: PartLogons})
 	}
 
-	block := LogonBlock{Account: op.Account, SecretHash: op.SecretHash, At: op.At}
+	var previous LogonBlock
 	if known {
-		block = (*ls)[i]
+		previous = (*ls)[i]
 	}
-	if op.Event == LogonUnchecked {
-		return ls.cancelAttempt(block, op.At)
-	}
-
-	switch {
-	case op.Event == LogonBegun && block.Until.After(op.At):
-		return reject(ErrStale)
-	case op.Event == LogonBegun:
-		block.OpenAttempts++
-		if block.OpenAttempts >= maxUnknownOutcomes {
-			block.Until = op.Until
-		}
-	case block.Rejections > 0 && !op.At.After(block.At):
-		return Result{}, nil
-	default:
-		block = LogonBlock{
-			Account:    op.Account,
-			SecretHash: op.SecretHash,
-			Rejections: block.Rejections + 1,
-			At:         op.At,
-			Until:      op.Until,
-			Reason:     truncateText(op.Reason),
-			Console:    op.Console,
-			Node:       op.Node,
-		}
-	}
-	ls.put(block, op.At)
-	return Result{}, partsOf(Part{Kind: PartLogons})
-}
-
-// cancelAttempt withdraws an attempt that has no outcome, and ends the pause that it started.
-func (ls *logonBlocks) cancelAttempt(block LogonBlock, now time.Time) (Result, Parts) {
-	if block.OpenAttempts == 0 { // a rejection or a success was recorded in the meantime
+	if known && !op.At.After(previous.At) {
 		return Result{}, nil
 	}
-	block.OpenAttempts--
-	if block.Until.After(now) {
-		block.Until = now
-	}
-	if block.OpenAttempts == 0 && block.Rejections == 0 {
-		i, _ := ls.find(block.Account, block.SecretHash)
-		*ls = slices.Delete(slices.Clone(*ls), i, i+1)
-	} else {
-		ls.put(block, now)
-	}
+	ls.put(LogonBlock{
+		Account:    op.Account,
+		SecretHash: op.SecretHash,
+		Rejections: previous.Rejections + 1,
+		At:         op.At,
+		Until:      op.Until,
+		Reason:     truncateText(op.Reason),
+		Console:    op.Console,
+		Node:       op.Node,
+	})
 	return Result{}, partsOf(Part{Kind: PartLogons})
 }
 
 // put stores block. It drops expired blocks, and the oldest block if the list is full. That is
 // rare, because there are few accounts and their secrets seldom change.
-func (ls *logonBlocks) put(block LogonBlock, now time.Time) {
+func (ls *logonBlocks) put(block LogonBlock) {
 	list := slices.DeleteFunc(slices.Clone(*ls), func(o LogonBlock) bool {
-		return compareLogons(o, block) == 0 || now.Sub(latest(o.At, o.Until)) > logonRetention
+		return compareLogons(o, block) == 0 || block.At.Sub(latest(o.At, o.Until)) > logonRetention
 	})
 	if len(list) >= maxLogons {
 		oldest := 0
@@ -168,7 +132,7 @@ func (ls *logonBlocks) put(block LogonBlock, now time.Time) {
 func latest(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }
 
 func validateLogon(op *NoteLogon) error {
-	if op.Event < LogonBegun || op.Event > LogonUnchecked {
+	if !op.Event.isValid() {
 		return fmt.Errorf("%d is nothing that happens to a log-on", op.Event)
 	}
 	return errors.Join(checkName("account", op.Account), checkOptionalName("console", op.Console),
@@ -179,17 +143,15 @@ func validateLogon(op *NoteLogon) error {
 // addLogonRejections hands over the rejected logons, because both sides use the same accounts.
 func (m *merger) addLogonRejections() {
 	for _, l := range m.state.LogonBlocks() {
-		if l.Rejections > 0 {
-			m.add(NoteLogon{
-				Account:    l.Account,
-				SecretHash: l.SecretHash,
-				Event:      LogonRejected,
-				At:         l.At,
-				Until:      l.Until,
-				Reason:     l.Reason,
-				Console:    l.Console,
-				Node:       l.Node,
-			})
-		}
+		m.add(NoteLogon{
+			Account:    l.Account,
+			SecretHash: l.SecretHash,
+			Event:      LogonRejected,
+			At:         l.At,
+			Until:      l.Until,
+			Reason:     l.Reason,
+			Console:    l.Console,
+			Node:       l.Node,
+		})
 	}
 }

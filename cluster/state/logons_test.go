@@ -9,10 +9,6 @@ import (
 
 const pauseOfTests = 5 * time.Minute
 
-func begun(at time.Time) NoteLogon {
-	return NoteLogon{Account: `CONTOSO\svc`, SecretHash: 7, Event: LogonBegun, At: at, Until: at.Add(pauseOfTests), Node: "primary"}
-}
-
 func refusedAt(at time.Time) NoteLogon {
 	return NoteLogon{
 		Account:    `CONTOSO\svc`,
@@ -26,66 +22,20 @@ func refusedAt(at time.Time) NoteLogon {
 	}
 }
 
-// A refused secret may not be tried before its time, by nobody, and another secret may at once.
-func TestRefusedSecretIsLeftAlone(t *testing.T) {
+func TestRejectionsAreCountedUntilTheSecretIsAccepted(t *testing.T) {
 	s := started(t)
-	mustApply(t, s, 1, begun(t0))
 	mustApply(t, s, 1, refusedAt(t0))
-	mustRefuse(t, s, 1, begun(t0.Add(pauseOfTests-1)), ErrStale)
-	other := begun(t0)
-	other.SecretHash = 8
-	mustApply(t, s, 1, other)
-	mustApply(t, s, 1, begun(t0.Add(pauseOfTests)))
+	if l, ok := s.LogonBlock(`CONTOSO\svc`, 8); ok {
+		t.Errorf("another secret has the block %+v", l)
+	}
 	mustApply(t, s, 1, refusedAt(t0.Add(pauseOfTests)))
-	if l, ok := s.LogonBlock(`contoso\SVC`, 7); !ok || l.Rejections != 2 || l.OpenAttempts != 0 ||
+	if l, ok := s.LogonBlock(`contoso\SVC`, 7); !ok || l.Rejections != 2 ||
 		!l.Until.Equal(t0.Add(2*pauseOfTests)) || l.Reason != "HTTP 401" {
 		t.Errorf("got %+v", l)
 	}
 	mustApply(t, s, 1, NoteLogon{Account: `CONTOSO\svc`, SecretHash: 7, Event: LogonAccepted, At: t0})
 	if l, ok := s.LogonBlock(`CONTOSO\svc`, 7); ok {
 		t.Errorf("after it was accepted there stands %+v", l)
-	}
-}
-
-// Two tries in a row whose outcome nobody has seen count as a refusal: a node that dies at each log-on must not lock the account.
-func TestTriesWithoutAnOutcomeCount(t *testing.T) {
-	s := started(t)
-	mustApply(t, s, 1, begun(t0))
-	mustApply(t, s, 1, begun(t0.Add(time.Second)))
-	mustRefuse(t, s, 1, begun(t0.Add(2*time.Second)), ErrStale)
-	mustApply(t, s, 1, begun(t0.Add(time.Second+pauseOfTests)))
-	mustRefuse(t, s, 1, begun(t0.Add(2*time.Second+pauseOfTests)), ErrStale)
-}
-
-// A try that nobody has judged counts for nothing, and takes nothing away from what others have seen.
-func TestATryThatNobodyJudgedIsTakenBack(t *testing.T) {
-	unjudged := func(at time.Time) NoteLogon {
-		return NoteLogon{Account: `CONTOSO\svc`, SecretHash: 7, Event: LogonUnchecked, At: at, Node: "primary"}
-	}
-	s := started(t)
-	for i := range 5 {
-		at := t0.Add(time.Duration(i) * time.Second)
-		mustApply(t, s, 1, begun(at))
-		mustApply(t, s, 1, unjudged(at))
-	}
-	if l, ok := s.LogonBlock(`CONTOSO\svc`, 7); ok {
-		t.Errorf("there stands %+v", l)
-	}
-	mustApply(t, s, 1, begun(t0)) // who did not live to see its outcome
-	mustApply(t, s, 1, begun(t0))
-	mustApply(t, s, 1, unjudged(t0))
-	mustApply(t, s, 1, begun(t0))
-	mustRefuse(t, s, 1, begun(t0.Add(time.Second)), ErrStale)
-
-	s = started(t)
-	mustApply(t, s, 1, begun(t0))
-	mustApply(t, s, 1, refusedAt(t0))
-	mustApply(t, s, 1, unjudged(t0))
-	mustRefuse(t, s, 1, begun(t0.Add(pauseOfTests-1)), ErrStale)
-	mustApply(t, s, 1, begun(t0.Add(pauseOfTests)))
-	mustApply(t, s, 1, unjudged(t0.Add(pauseOfTests)))
-	if l, _ := s.LogonBlock(`CONTOSO\svc`, 7); l.Rejections != 1 || l.OpenAttempts != 0 || !l.At.Equal(t0) {
-		t.Errorf("got %+v, want the refusal as it was", l)
 	}
 }
 
@@ -111,7 +61,6 @@ func TestLogonsAreBoundedAndForgotten(t *testing.T) {
 // What a yielding node knows to be refused is refused on the other side, too, and may be told twice.
 func TestMergeCarriesRefusals(t *testing.T) {
 	yielded, s := started(t), started(t)
-	mustApply(t, yielded, 1, begun(t0))
 	mustApply(t, yielded, 1, refusedAt(t0))
 	for range 2 {
 		for _, op := range Merge("primary", yielded, t0) {
@@ -124,7 +73,7 @@ func TestMergeCarriesRefusals(t *testing.T) {
 }
 
 func TestLogonsAreChecked(t *testing.T) {
-	for _, op := range []NoteLogon{{}, {Account: "a"}, {Account: "a", Event: 5}, {Event: LogonBegun}} {
+	for _, op := range []NoteLogon{{}, {Account: "a"}, {Account: "a", Event: 5}, {Account: "a", Event: oldLogonBegun}, {Event: LogonRejected}} {
 		if _, err := Encode(Command{Token: tok(1), Op: op}); err == nil {
 			t.Errorf("%+v is taken", op)
 		}

@@ -33,13 +33,10 @@ var oldOps = map[opKind]func(*codec) Op{
 		codeList(f, &op.Parked, minParkedBytes, (*codec).parked)
 		return op
 	},
-	kindOldDowngrade: func(*codec) Op { return obsolete{} },
+	kindOldUncheckedLogon: skipObsolete,
+	kindOldDowngrade:      skipObsolete,
+	kindOldPasswordMark:   skipObsolete,
 }
-
-// obsolete is a stored command that has no effect any more.
-type obsolete struct{}
-
-func (obsolete) kind() opKind { return kindOldDowngrade }
 
 func (f *codec) oldCommit(rewinds uint64) Commit {
 	c := Commit{Pipeline: f.in.string(), Rewinds: rewinds, Flags: new(ledger.FlagEdit), isOld: true}
@@ -90,7 +87,8 @@ func (f *codec) oldVersions() (list []ledger.Last) {
 
 // lastOfOldVersion decodes the two marks that a version could carry: a negative time for an attempt,
 // and the state 1, which SCOM does not use, for a resend. A close that was to be sent again is a
-// millisecond too early, so its row still supersedes it.
+// millisecond too early, so its row still supersedes it. It looks like a sent close, however, so a
+// destination that is not sent every change does not get it a second time.
 func lastOfOldVersion(v alert.Version) ledger.Last {
 	last := ledger.Last{Version: v, Delivery: ledger.Sent}
 	if v.State == 1 {

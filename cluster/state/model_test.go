@@ -141,30 +141,16 @@ func (m *model) noteLogon(op NoteLogon) error {
 	case LogonAccepted:
 		delete(m.logons, key)
 		return nil
-	case LogonUnchecked:
-		if l.OpenAttempts == 0 {
-			return nil
-		}
-		if l.OpenAttempts--; l.OpenAttempts == 0 && l.Rejections == 0 {
-			delete(m.logons, key)
-			return nil
-		}
-		if op.At.Before(l.Until) {
-			l.Until = op.At
-		}
-	case LogonBegun:
-		if l.Until.After(op.At) {
-			return ErrStale
-		}
-		if l.OpenAttempts++; l.OpenAttempts > 1 {
-			l.Until = op.Until
-		}
 	case LogonRejected:
 		if l.Rejections > 0 && !op.At.After(l.At) {
 			return nil
 		}
 		l.Rejections++
-		l.OpenAttempts, l.At, l.Until, l.Reason, l.Console, l.Node = 0, op.At, op.Until, op.Reason, op.Console, op.Node
+		l.At = op.At
+		l.Until = op.Until
+		l.Reason = op.Reason
+		l.Console = op.Console
+		l.Node = op.Node
 	}
 	m.logons[key] = l
 	return nil

@@ -24,7 +24,7 @@ type Mute struct {
 	AtEndMonitors bool
 }
 
-// IsExtended reports whether the mute uses a field that only the fifth format stores (see doc.go).
+// IsExtended reports whether the mute uses a field that release 0.6.0 did not have.
 func (m Mute) IsExtended() bool { return m.Object != "" || m.AtEndMonitors }
 
 // MuteRetention is how long a mute is kept after its end.
@@ -146,7 +146,7 @@ func (f *codec) muteExtension(x *Mute) {
 const muteExtensionMark = 1
 
 // storedMute codes a mute that is a whole part, or a whole record of a snapshot. The extension is
-// omitted while it is zero.
+// omitted while it is zero, because release 0.7.0 takes an empty one for damage.
 func (f *codec) storedMute(x *Mute) {
 	f.mute(x)
 
@@ -161,9 +161,6 @@ func (f *codec) storedMute(x *Mute) {
 	mark := byte(muteExtensionMark)
 	f.byte(&mark)
 	f.muteExtension(x)
-	if f.in != nil && !x.IsExtended() {
-		f.in.fail(errNumber) // a mute has only one encoding
-	}
 }
 
 // mutePart returns the part of one mute. Each mute is its own part, because the whole list could

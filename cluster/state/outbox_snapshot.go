@@ -54,8 +54,7 @@ func (in *recordReader) readOutbox(o *outbox, counts *recordCounts) error {
 		newest = p
 	}
 
-	parked, err := readRecords(in, recordParkedRequest, counts.parkedRequests, (*codec).parkedRequest,
-		func(a, b *ParkedRequest) bool { return a.Request.ID < b.Request.ID })
+	parked, err := readRecords(in, recordParkedRequest, counts.parkedRequests, (*codec).parkedRequest)
 	if err != nil {
 		return err
 	}
@@ -66,7 +65,7 @@ func (in *recordReader) readOutbox(o *outbox, counts *recordCounts) error {
 		o.park(p)
 	}
 
-	completed, err := readRecords(in, recordCompletedRequest, counts.completed, (*codec).completedRequest, nil)
+	completed, err := readRecords(in, recordCompletedRequest, counts.completed, (*codec).completedRequest)
 	if err != nil {
 		return err
 	}

@@ -14,22 +14,22 @@ type PartKind uint8
 
 // The kinds of parts, in the order in which Parts lists them.
 const (
-	PartMeta          PartKind = iota // token, leader, cluster id, management group, totals of dropped pipelines
-	PartLeaders                       // the list of leader changes
-	PartMaintenance                   // the flags of all nodes
-	PartNotes                         // the merge notes
-	PartLogons                        // the logon blocks
-	PartConfig                        // one version of the settings
-	PartPipeline                      // a pipeline's position, totals and raised alarms
-	PartDelta                         // the changes that one command made to a pipeline's delivered map
-	PartBase                          // a pipeline's delivered map as a whole
-	PartParked                        // one parked entry
-	PartSendRequest                   // one send request
-	PartOutbox                        // one pending close request
-	PartParkedRequest                 // one parked close request
-	PartCompleted                     // one completed close request
-	PartPasswordMarks                 // the passwords that SCOM last accepted
-	PartMute                          // one mute
+	PartMeta             PartKind = iota // token, leader, cluster id, management group, totals of dropped pipelines
+	PartLeaders                          // the list of leader changes
+	PartMaintenance                      // the flags of all nodes
+	PartNotes                            // the merge notes
+	PartLogons                           // the logon blocks
+	PartConfig                           // one version of the settings
+	PartPipeline                         // a pipeline's position, totals and raised alarms
+	PartDelta                            // the changes that one command made to a pipeline's delivered map
+	PartBase                             // a pipeline's delivered map as a whole
+	PartParked                           // one parked entry
+	PartSendRequest                      // one send request
+	PartOutbox                           // one pending close request
+	PartParkedRequest                    // one parked close request
+	PartCompleted                        // one completed close request
+	partOldPasswordMarks                 // only skipped; see oldPasswordMarksCodec
+	PartMute                             // one mute
 )
 
 // Part identifies one part of the state, so that a backend without snapshots can store only the

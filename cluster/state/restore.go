@@ -56,25 +56,14 @@ func (in *recordReader) readState() (contents, error) {
 	}
 
 	var errs [7]error
-	d.leaderChanges, errs[0] = readRecords(in, recordLeaderChange, counts.leaderChanges, (*codec).leaderChange, nil)
-	d.maintenance, errs[1] = readRecords(in, recordMaintenance, counts.maintenance, (*codec).maintenance,
-		func(a, b *Maintenance) bool {
-			return a.Node < b.Node
-		})
-	d.notes, errs[2] = readRecords(in, recordNote, counts.notes, (*codec).note, nil)
-	d.configs, errs[3] = readRecords(in, recordConfig, counts.configs, (*codec).config, func(a, b *ConfigVersion) bool {
-		return a.Version+1 == b.Version
-	})
-	d.logons, errs[4] = readRecords(in, recordLogon, counts.logons, (*codec).logon, func(a, b *LogonBlock) bool {
-		return compareLogons(*a, *b) < 0
-	})
-	d.passwordMarks, errs[5] = readRecords(in, recordPasswordMark, counts.passwordMarks, (*codec).passwordMark,
-		func(a, b *PasswordMark) bool {
-			return compareMarks(*a, *b) < 0
-		})
-	d.mutes, errs[6] = readRecords(in, recordMute, counts.mutes, (*codec).storedMute, func(a, b *Mute) bool {
-		return a.ID < b.ID
-	})
+	d.leaderChanges, errs[0] = readRecords(in, recordLeaderChange, counts.leaderChanges, (*codec).leaderChange)
+	d.maintenance, errs[1] = readRecords(in, recordMaintenance, counts.maintenance, (*codec).maintenance)
+	d.notes, errs[2] = readRecords(in, recordNote, counts.notes, (*codec).note)
+	d.configs, errs[3] = readRecords(in, recordConfig, counts.configs, (*codec).config)
+	d.logons, errs[4] = readRecords(in, recordLogon, counts.logons, (*codec).logon)
+	d.logons = d.logons.withoutAttempts()
+	_, errs[5] = readRecords(in, recordOldPasswordMark, counts.oldPasswordMarks, func(f *codec, _ *struct{}) { f.in.rest() })
+	d.mutes, errs[6] = readRecords(in, recordMute, counts.mutes, (*codec).storedMute)
 	if err := cmp.Or(errs[:]...); err != nil {
 		return d, err
 	}
@@ -83,17 +72,12 @@ func (in *recordReader) readState() (contents, error) {
 		return d, err
 	}
 
-	lastName := ""
-	for i := range counts.pipelines {
+	for range counts.pipelines {
 		name, p, err := in.readPipeline()
 		if err != nil {
 			return d, err
 		}
-		if i > 0 && name <= lastName {
-			return d, errOrder
-		}
 		d.pipelines[name] = p
-		lastName = name
 	}
 	return d, nil
 }
@@ -109,18 +93,12 @@ func (in *recordReader) decodeRecord(kind byte, code func(*codec)) error {
 	return r.finish()
 }
 
-// readRecords reads n records of one kind. If inOrder is not nil, it must hold for each pair of
-// neighbours.
-func readRecords[T any](
-	in *recordReader, kind byte, n int, code func(*codec, *T), inOrder func(a, b *T) bool,
-) (list []T, err error) {
-	for i := range n {
+// readRecords reads n records of one kind.
+func readRecords[T any](in *recordReader, kind byte, n int, code func(*codec, *T)) (list []T, err error) {
+	for range n {
 		var x T
 		if err := in.decodeRecord(kind, func(f *codec) { code(f, &x) }); err != nil {
 			return nil, err
-		}
-		if i > 0 && inOrder != nil && !inOrder(&list[i-1], &x) {
-			return nil, errOrder
 		}
 		list = append(list, x)
 	}
@@ -140,18 +118,11 @@ func (in *recordReader) readPipeline() (name string, p *pipeline, err error) {
 	if err != nil {
 		return "", nil, err
 	}
-	for i := 1; i < len(p.raised); i++ {
-		if p.raised[i] <= p.raised[i-1] {
-			return "", nil, errOrder
-		}
-	}
 
 	if err := in.readEntries(&p.delivered, entryCount, format); err != nil {
 		return "", nil, err
 	}
-	entries, err := readRecords(in, recordParked, parkedCount, (*codec).parked, func(a, b *Parked) bool {
-		return compareIDs(a.Key, b.Key) < 0
-	})
+	entries, err := readRecords(in, recordParked, parkedCount, (*codec).parked)
 	for _, e := range entries {
 		p.parked[e.Key] = &e
 		p.parkedBytes += e.size()

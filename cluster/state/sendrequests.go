@@ -1,7 +1,6 @@
 package state
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -148,11 +147,6 @@ func (f *codec) sendRequests(x *sendRequestList, version byte) {
 		return
 	}
 	codeList(f, (*[]SendRequest)(x), minSendRequestBytes, (*codec).sendRequest)
-	if f.in != nil && !slices.IsSortedFunc(*x, func(a, b SendRequest) int {
-		return cmp.Or(compareIDs(a.Alert, b.Alert), 1)
-	}) {
-		f.in.fail(errOrder)
-	}
 }
 
 func listSendRequests(s *State) (out []Part) {

@@ -31,7 +31,7 @@ const (
 	recordNote             = 'N'
 	recordConfig           = 'C'
 	recordLogon            = 'G'
-	recordPasswordMark     = 'W'
+	recordOldPasswordMark  = 'W'
 	recordMute             = 'U'
 	recordRequest          = 'O'
 	recordParkedRequest    = 'Q'
@@ -75,7 +75,6 @@ func (s *State) Snapshot() *Snapshot {
 		maintenance:     slices.Clone(s.maintenance),
 		notes:           slices.Clone(s.notes),
 		logons:          s.logons,
-		passwordMarks:   s.passwordMarks,
 		mutes:           s.mutes,
 	}, outbox: s.outbox.snapshot()}
 	for _, name := range slices.Sorted(maps.Keys(s.pipelines)) {
@@ -91,7 +90,10 @@ func (p *pipeline) snapshot(name string) pipelineSnapshot {
 }
 
 // recordCounts holds the number of records of each kind that follow the first record.
-type recordCounts struct{ leaderChanges, maintenance, notes, configs, logons, passwordMarks, mutes, requests, parkedRequests, completed, pipelines int }
+type recordCounts struct {
+	leaderChanges, maintenance, notes, configs, logons, oldPasswordMarks, mutes int
+	requests, parkedRequests, completed, pipelines                              int
+}
 
 func (f *codec) counts(x *recordCounts, version byte) {
 	f.size(&x.leaderChanges, &x.maintenance, &x.notes, &x.configs)
@@ -99,7 +101,7 @@ func (f *codec) counts(x *recordCounts, version byte) {
 		f.size(&x.logons)
 	}
 	if version > withAmendments {
-		f.size(&x.passwordMarks, &x.mutes)
+		f.size(&x.oldPasswordMarks, &x.mutes)
 	}
 	f.size(&x.requests, &x.parkedRequests, &x.completed, &x.pipelines)
 }
@@ -117,7 +119,6 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 		notes:          len(s.notes),
 		configs:        len(s.configs),
 		logons:         len(s.logons),
-		passwordMarks:  len(s.passwordMarks),
 		mutes:          len(s.mutes),
 		requests:       s.outbox.pendingCount,
 		parkedRequests: len(s.outbox.parked),
@@ -131,7 +132,6 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	writeRecords(out, recordNote, s.notes, (*codec).note)
 	writeRecords(out, recordConfig, s.configs, (*codec).config)
 	writeRecords(out, recordLogon, s.logons, (*codec).logon)
-	writeRecords(out, recordPasswordMark, s.passwordMarks, (*codec).passwordMark)
 	writeRecords(out, recordMute, s.mutes, (*codec).storedMute)
 	s.outbox.write(out)
 	for i := range s.pipelines {

@@ -46,7 +46,6 @@ func furnished(t testing.TB, n int) *State {
 
 func furnishLogons(t testing.TB, s *State) {
 	t.Helper()
-	mustApply(t, s, 1, NoteLogon{Account: `CONTOSO\svc`, SecretHash: 7, Event: LogonBegun, At: t0})
 	mustApply(t, s, 1, NoteLogon{
 		Account:    `CONTOSO\svc`,
 		SecretHash: 9,
@@ -134,8 +133,6 @@ func TestASnapshotWithListsOutOfOrderIsRefused(t *testing.T) {
 		spoil func(*contents)
 		want  error
 	}{
-		"flags out of order": {func(d *contents) { d.maintenance[0], d.maintenance[1] = d.maintenance[1], d.maintenance[0] }, errOrder},
-		"a flag twice":       {func(d *contents) { d.maintenance[1] = d.maintenance[0] }, errOrder},
 		"requests out of order": {func(d *contents) {
 			c := d.outbox.chunks[0]
 			c[0], c[1] = c[1], c[0]

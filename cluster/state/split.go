@@ -28,7 +28,7 @@ func SplitCommit(token Token, c Commit) ([]Commit, error) {
 	tail.Handled = nil
 	tail.Baselines = nil
 	tail.Parked = nil
-	head, err := encodeTo(nil, Command{Token: token, Op: tail})
+	head, err := Encode(Command{Token: token, Op: tail})
 	if err != nil {
 		return nil, fmt.Errorf("split commit: %w", err)
 	}

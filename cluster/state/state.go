@@ -29,7 +29,6 @@ type contents struct {
 	maintenance     maintenanceFlags
 	notes           noteList
 	logons          logonBlocks
-	passwordMarks   passwordMarks
 	mutes           muteList
 	pipelines       pipelines
 	droppedTotals   Totals // totals of the pipelines that were dropped
@@ -109,8 +108,6 @@ func (s *State) apply(raftTerm uint64, c Command) (Result, Parts) {
 		return s.notes.adopt(op)
 	case NoteLogon:
 		return s.logons.recordEvent(&op)
-	case PasswordMark:
-		return s.passwordMarks.put(op)
 	case SetMute:
 		return s.mutes.set(op)
 	}

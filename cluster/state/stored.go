@@ -52,8 +52,11 @@ var partCodecs = []partCodec{
 	singlePartCodec(PartNotes, "notes", func(f *codec, s *State) { codeList(f, (*[]Note)(&s.notes), 1, (*codec).note) }),
 	singlePartCodec(PartLogons, "logons", func(f *codec, s *State) {
 		codeList(f, (*[]LogonBlock)(&s.logons), 1, (*codec).logon)
+		if f.in != nil {
+			s.logons = s.logons.withoutAttempts()
+		}
 	}),
-	passwordMarksCodec(),
+	oldPasswordMarksCodec,
 	multiPartCodec(PartMute, "mute/", parseMuteName, listMutes, findMute, (*codec).storedMute, putMute, removeMute),
 	multiPartCodec(PartConfig, "config/", parseConfigName, listConfigs, findConfig, (*codec).config,
 		putConfig, removeConfig),

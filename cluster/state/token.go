@@ -41,8 +41,7 @@ func (t Token) String() string { return fmt.Sprintf("%d.%s.%d", t.Epoch.Number, 
 var (
 	// ErrTermOver means that the command's token is not that of the current term.
 	ErrTermOver = errors.New("term is over")
-	// ErrStale means that the command expected a version or value that is no longer current, or
-	// that a LogonBegun came during a pause.
+	// ErrStale means that the command expected a version or value that is no longer current.
 	ErrStale = errors.New("the version has changed meanwhile")
 	// ErrRewound means that the pipeline was rewound after the proposer read its position.
 	ErrRewound = errors.New("the pipeline was rewound meanwhile")

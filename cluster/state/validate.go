@@ -21,8 +21,8 @@ func validate(c Command) error {
 			checkOptionalName("cause", op.Cause), checkTime(op.At))
 	case Commit:
 		return validateCommit(&op)
-	case PasswordMark:
-		return validatePasswordMark(&op)
+	case obsolete:
+		return errors.New("only an earlier release has this command: upgrade the node that has sent it")
 	case SetMute:
 		return validateMute(&op)
 	case SetConfig:

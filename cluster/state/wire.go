@@ -13,7 +13,7 @@ import (
 var (
 	errShort    = errors.New("it ends too early")
 	errTrailing = errors.New("bytes follow its end")
-	errNumber   = errors.New("a number is not in its one encoding or out of range")
+	errNumber   = errors.New("a number is out of range")
 	errOrder    = errors.New("a list is not in its order")
 )
 
@@ -125,14 +125,13 @@ func (r *reader) varint() int64 {
 }
 
 // consumeNumber skips a varint whose size package binary reported. It fails if the varint was
-// truncated, overflowed, or was longer than necessary.
+// truncated or overflowed.
 func (r *reader) consumeNumber(size int) bool {
 	if size == 0 {
 		r.fail(errShort)
 		return false
 	}
-	isPadded := size > 1 && r.unread[size-1] == 0
-	if size < 0 || isPadded {
+	if size < 0 {
 		r.fail(errNumber)
 		return false
 	}
@@ -159,6 +158,8 @@ func (r *reader) raw(n int) []byte {
 	r.unread = r.unread[n:]
 	return b
 }
+
+func (r *reader) rest() []byte { return r.raw(len(r.unread)) }
 
 // bytes returns a copy, because the log may reuse its buffer. It returns nil for an empty value.
 func (r *reader) bytes() []byte {
@@ -241,12 +242,4 @@ func (r *reader) outcome() RequestOutcome {
 		r.fail(errNumber)
 	}
 	return o
-}
-
-func (r *reader) logonEvent() LogonEvent {
-	e := LogonEvent(r.byte())
-	if e < LogonBegun || e > LogonUnchecked {
-		r.fail(errNumber)
-	}
-	return e
 }

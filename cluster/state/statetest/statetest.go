@@ -3,17 +3,15 @@
 package statetest
 
 import (
-	"fmt"
 	"strings"
 	"time"
 
 	"scomconnector/cluster/state"
 )
 
-// MutesAndMarks returns SetMute and PasswordMark commands for the samples of a release. They use
-// the longest texts and every field except those of an extended mute, and exceed the limit of
-// password marks. Each mute's ID and account's name contains prefix.
-func MutesAndMarks(prefix string) []state.Op {
+// Mutes returns SetMute commands for the samples of a release. They use the longest texts and every
+// field except those of an extended mute. Each mute's ID contains prefix.
+func Mutes(prefix string) []state.Op {
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	longest := state.Mute{
 		ID:              prefix + "-longest",
@@ -28,7 +26,7 @@ func MutesAndMarks(prefix string) []state.Op {
 		Comment:         strings.Repeat("c", 1024),
 	}
 	endedEarly := state.Mute{ID: prefix + "-ended", From: at, Until: at.Add(time.Hour), All: true}
-	ops := []state.Op{
+	return []state.Op{
 		state.SetMute{Mute: longest},
 		state.SetMute{Mute: endedEarly},
 		state.SetMute{Mute: state.Mute{ID: endedEarly.ID, Until: at.Add(time.Minute)}},
@@ -40,15 +38,4 @@ func MutesAndMarks(prefix string) []state.Op {
 		}},
 		state.SetMute{ForgetBefore: at.Add(-state.MuteRetention)},
 	}
-
-	for i := range 65 {
-		ops = append(ops, state.PasswordMark{
-			Account:      fmt.Sprintf(`CONTOSO\%s%d`, prefix, i),
-			SecretHash:   uint16(i * 1000),
-			At:           at.Add(time.Duration(i) * time.Second),
-			WorkedAt:     at.Add(-time.Hour),
-			FailingSince: at.Add(-time.Minute),
-		})
-	}
-	return ops
 }
