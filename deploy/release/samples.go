@@ -20,7 +20,7 @@ var samples = append([]sample{
 	{"cluster/raftnode/testdata/folders", ".tar.gz", "TestFoldersOfEveryReleaseOpenWhole", "-keep-folder"},
 	{"cluster/etcdnode/testdata/keys", ".json.gz", "TestAFullPrefixIsReadBack", "-keep-keys"},
 	{"cluster/peer/testdata/machines", "", "TestMachineFilesOfEveryReleaseOpenWhole", "-keep-machines"},
-	{"cluster/state/testdata/frozen", "", "TestCommandsOfReleasedVersionsAreReadAndWrittenAsTheyWere", "-keep-commands"},
+	{"cluster/state/testdata/frozen", "", "TestCommandsOfReleasedVersionsAreRead", "-keep-commands"},
 	{"cmd/daemon/alarm/testdata/files", "", "TestAlarmFilesOfEveryReleaseOpenWhole", "-keep-alarms"},
 	{"cmd/daemon/trace/record/testdata/frozen", ".zip", "TestRecordsOfEveryReleaseOpenWhole", "-keep-record"},
 	{"test/simulated/testdata/nodes", ".zip", "TestANodeResumesFromTheFolderOfEveryRelease", "-keep-node"},
