@@ -26,7 +26,9 @@ func everyOp() []Op {
 			Raised:  []string{"full"}, Cleared: []string{"scom-outage", "lam-outage"}},
 		Commit{Pipeline: "p"},
 		Commit{Pipeline: "p", Rewinds: 300, Cursor: ms0, Sent: asSent(versionOf(1, ms0-3, 0))},
-		Commit{Pipeline: "p", Sent: asSent(alert.Version{LastModified: minMillis}, alert.Version{LastModified: maxMillis, State: 7}, alert.Version{LastModified: minMillis})},
+		Commit{Pipeline: "p", Sent: asSent(
+			alert.Version{LastModified: minMillis}, alert.Version{LastModified: maxMillis, State: 7}, alert.Version{LastModified: minMillis},
+		)},
 		SetConfig{ExpectedVersion: 7, Text: []byte(`{"a":1}`), Author: "ann", At: t0},
 		SetConfig{At: t0},
 		SetManagementGroup{Name: "CONTOSO-MG", Force: true},
