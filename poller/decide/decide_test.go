@@ -195,7 +195,15 @@ func TestWithoutACountAnyChangeIsARepeat(t *testing.T) { uncountedStories.check(
 
 func withoutCount(last *ledger.Last) { last.Repeat = alert.Repeat{} }
 
+// withCountOf070 gives the lowest six bits of a count, as release 0.7.0 has stored them.
+func withCountOf070(last *ledger.Last) { last.Repeat = alert.Repeat{At: last.LastModified, Count: 5} }
+
 var uncountedStories = stories{
+	"an edit completes a count of 0.7.0": {edit: withCountOf070, rows: []storyRow{
+		{minute: 10, repeats: 645, want: isEdit},
+		{minute: 20, repeats: 645 + 64, want: isReminder},
+	}},
+	"a repeat since a count of 0.7.0": {edit: withCountOf070, rows: []storyRow{{minute: 10, repeats: 70, want: isReminder}}},
 	"an unchanged row gives the count": {edit: withoutCount, rows: []storyRow{
 		{repeats: 7, want: isDuplicate},
 		{minute: 10, repeats: 7, want: isEdit},
