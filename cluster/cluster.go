@@ -120,7 +120,8 @@ var (
 	ErrNoLeader       = errors.New("no leader is known")
 	ErrTermOver       = state.ErrTermOver
 	ErrUnknownOutcome = errors.New("the outcome of the proposal is unknown")
-	// ErrOldMember rejects a command that would stop a member that runs an older version.
+	// ErrOldMember rejects a command that the release of the leader, or of a member that may still
+	// have to lead, cannot apply.
 	ErrOldMember = errors.New("not while a member runs an older version")
 	// ErrLeaderAlive rejects a takeover while there is a leader. Use a handover instead.
 	ErrLeaderAlive = errors.New("the cluster has a leader")
@@ -264,6 +265,7 @@ type MemberView struct {
 	LastContact  time.Time // zero if none since this process started; the current time for this node
 	Applied      uint64    // log index; with etcd, a revision
 	Version      string    // the program version in the member's greeting
+	IsOlder      bool      // the member's release cannot apply all of this node's commands
 	SpaceWarning string    // set if the member's disk is nearly full; worded for an operator
 	Slowness     Slowness  // as reported by the member, while it is in contact
 	// Unreachable says why the last attempt to open a connection to the member failed.

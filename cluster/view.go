@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 )
@@ -83,5 +84,16 @@ func (v *View) RaiseAlarm(kind AlarmKind, faults ...string) {
 		}
 		v.Alarm += fault
 		v.AlarmCounts[kind]++
+	}
+}
+
+// RaiseAlarmForOlderMembers names the members that must be upgraded, because they stop at the data
+// that this node writes as the leader. A member that is refused as too old has an alarm of its own.
+func (v *View) RaiseAlarmForOlderMembers() {
+	for _, m := range v.Members {
+		if v.Leading && m.IsOlder && m.Retired == "" && m.Unreachable.Cause != LinkRelease {
+			v.RaiseAlarm(AlarmMemberMismatch,
+				fmt.Sprintf("%s has the older release %s, which cannot follow this leader: upgrade it", m.Label(), m.Version))
+		}
 	}
 }

@@ -78,6 +78,8 @@ type Memory struct {
 	MayTakeOver func(nodeID string) error
 	// Claims is the arbiter if PairTakeover is "claim".
 	Claims *Claims
+	// Older selects the nodes that pass for the previous release from their next start.
+	Older OlderNodes
 
 	disks map[string]*Disk
 
@@ -141,7 +143,7 @@ func (b *Memory) Open(nodeID string) (Node, error) {
 func (b *Memory) OpenOn(s Setup) (Node, error) {
 	log := cmp.Or(b.Log, hclog.NewNullLogger())
 	b.disks[s.Host].startProcess()
-	n, err := raftnode.Open(b.config(s), log.Named(s.Host), prometheus.NewRegistry())
+	n, err := raftnode.Open(b.config(b.Older.Disguise(s)), log.Named(s.Host), prometheus.NewRegistry())
 	if err != nil {
 		s.Listener.Close()
 		b.disks[s.Host].endProcess() // releases a write that hangs

@@ -1,7 +1,12 @@
 package clustertest
 
 import (
+	"bytes"
+	"context"
+	"fmt"
 	"net"
+	"strings"
+	"sync"
 	"testing"
 
 	"scomconnector/cluster"
@@ -46,4 +51,64 @@ func RunOldMember(t *testing.T, network *pipenet.Net, m cluster.Member, g peer.G
 	port.Serve(t.Context())
 	t.Cleanup(port.Close)
 	return port
+}
+
+// OlderNodes is the set of nodes that pass for the previous release. Its zero value is empty, and it
+// is safe for concurrent use.
+type OlderNodes struct{ isOlder sync.Map }
+
+// Set selects the release of a node that is not running.
+func (o *OlderNodes) Set(nodeID string, isOlder bool) { o.isOlder.Store(nodeID, isOlder) }
+
+func (o *OlderNodes) contains(nodeID string) bool {
+	isOlder, _ := o.isOlder.Load(nodeID)
+	return isOlder == true
+}
+
+// Disguise makes a node in the set report state.PreviousMaxKind to the nodes outside the set. No
+// member seems older to such a node, so it acts as the previous release does. Unlike that release,
+// it applies every command.
+func (o *OlderNodes) Disguise(s Setup) Setup {
+	if !o.contains(s.NodeID) {
+		return s
+	}
+	dial := s.Dial
+	s.Listener = olderListener{Listener: s.Listener, older: o}
+	s.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := dial(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		return o.disguiseConn(conn), nil
+	}
+	return s
+}
+
+func (o *OlderNodes) disguiseConn(conn net.Conn) net.Conn {
+	if host, _, _ := strings.Cut(conn.RemoteAddr().String(), ":"); o.contains(host) {
+		return conn
+	}
+	return olderConn{conn}
+}
+
+type olderListener struct {
+	net.Listener
+	older *OlderNodes
+}
+
+func (l olderListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return l.older.disguiseConn(conn), nil
+}
+
+// olderConn rewrites the greetings that it sends. Each frame is one write, and its length stays
+// valid while both kinds have the same number of digits.
+type olderConn struct{ net.Conn }
+
+func (c olderConn) Write(frame []byte) (int, error) {
+	knows := func(kind byte) []byte { return fmt.Appendf(nil, `"Knows":%d`, kind) }
+	return c.Conn.Write(bytes.ReplaceAll(frame, knows(state.MaxKind), knows(state.PreviousMaxKind)))
 }

@@ -30,19 +30,10 @@ type identity struct {
 	ClusterID   string      `json:"ClusterID"`
 	Revision    int64       `json:"Revision"` // the highest revision seen; saved only occasionally
 	Token       state.Token `json:"Token"`    // of the last term that this node led
-	// LastSeen holds what the other members last reported about themselves. The map is copied on
-	// write.
-	LastSeen map[string]memberVersion `json:"Seen,omitempty"`
 	// Progress is the state's progress. In the file it normally lags by about a second at most.
 	Progress stateProgress `json:"Progress,omitzero"`
 	// Restored is when this node last started on an etcd that was behind Progress.
 	Restored time.Time `json:"Restored,omitzero"`
-}
-
-// memberVersion records a member's release, which is still needed while the member is down.
-type memberVersion struct {
-	Version string `json:"Version"`
-	MaxKind byte   `json:"Knows"` // the highest kind of command that it can apply
 }
 
 func identityPath(dir string) string { return filepath.Join(dir, "etcd.json") }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"time"
 
@@ -65,24 +64,6 @@ func checkLeaderProcess(
 	return !cloned, cloned
 }
 
-// recordGreeting records a member's greeting, and saves its release in the identity file.
-func (m *memberSet) recordGreeting(p *peer.Contact, g peer.Greeting) {
-	p.RecordGreeting(g)
-	version := memberVersion{Version: g.Version, MaxKind: g.MaxKind}
-	if m.identityFile.current().LastSeen[p.NodeID] == version {
-		return
-	}
-
-	m.identityFile.update(func(id *identity) {
-		seen := maps.Clone(id.LastSeen)
-		if seen == nil {
-			seen = map[string]memberVersion{}
-		}
-		seen[p.NodeID] = version
-		id.LastSeen = seen
-	})
-}
-
 // checkCaller returns the reason to reject a caller, worded for the calling node's operator, or ""
 // to accept it.
 func (m *memberSet) checkCaller(kind byte, theirs peer.Greeting) string {
@@ -107,7 +88,7 @@ func (m *memberSet) watch(ctx context.Context, p *peer.Contact) {
 	}, func(g peer.Greeting, rejected bool) {
 		isOlderMember := g.IsTooOld() && g.ClusterID == m.identityFile.current().ClusterID
 		if !rejected || isOlderMember {
-			m.recordGreeting(p, g)
+			p.RecordGreeting(g)
 		}
 	})
 }
@@ -127,7 +108,7 @@ func (m *memberSet) call(ctx context.Context, nodeID string, r peer.Request) (pe
 	connect := func() (net.Conn, error) {
 		conn, theirs, err := m.port.Call(ctx, peer.KindCall, p.Member)
 		if err == nil {
-			m.recordGreeting(p, theirs)
+			p.RecordGreeting(theirs)
 		}
 		return conn, err
 	}
@@ -135,21 +116,6 @@ func (m *memberSet) call(ctx context.Context, nodeID string, r peer.Request) (pe
 		r.Timeout = peer.CallTimeout(ctx)
 		return peer.Exchange[peer.Response](ctx, conn, r, r.Timeout)
 	})
-}
-
-// checkAllSupport rejects a kind of op that a member does not support, because that member would
-// have to stop. It uses the releases recorded in the identity file, so it also covers members that
-// are down. A member that was never seen passes, and so does a removed one.
-func (m *memberSet) checkAllSupport(kind byte) error {
-	for id, p := range m.others {
-		s, seen := m.identityFile.current().LastSeen[id]
-		if !seen || state.CanApply(s.MaxKind, kind) || m.cfg.Machines.RetirementOf(p.Member) == cluster.Removed {
-			continue
-		}
-		return fmt.Errorf("%w: %s runs %s, which does not know this: upgrade it first",
-			cluster.ErrOldMember, id, s.Version)
-	}
-	return nil
 }
 
 // highestToken returns the greatest token that any other member has seen.

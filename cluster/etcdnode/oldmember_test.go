@@ -1,13 +1,10 @@
 package etcdnode
 
 import (
-	"errors"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"scomconnector/cluster"
 	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/state"
@@ -48,37 +45,9 @@ func TestANodeDoesNotCampaignAgainstALeaderThatIsTooOld(t *testing.T) {
 	}
 }
 
-// A command that a member does not know would end it, whether it is running or away.
-func TestANewKindOfCommandWaitsForEveryMember(t *testing.T) {
-	overFake(t, func(t *testing.T, _ *rig, c *clustertest.Cluster) {
-		refused := func(when string) {
-			t.Helper()
-			err := c.Node("primary").(*Node).members.checkAllSupport(state.MaxKind + 1)
-			if !errors.Is(err, cluster.ErrOldMember) || !strings.Contains(err.Error(), "secondary runs test") {
-				t.Errorf("%s: got %v, want a refusal that names the member", when, err)
-			}
-		}
-		refused("while it runs")
-
-		c.Crash("secondary")
-		c.Crash("primary")
-		c.Start("primary")
-		c.AwaitLeader(time.Minute)
-		refused("in a process that has never heard from it")
-	})
-}
-
-// After all nodes were stopped and upgraded together, the stored greetings are those of any release.
-func TestAMemberThatWasLastSeenWithAnOldReleaseBlocksNoCommand(t *testing.T) {
-	overFake(t, func(t *testing.T, _ *rig, c *clustertest.Cluster) {
-		n := c.Node("primary").(*Node)
-		c.Crash("secondary")
-		synctest.Wait() // no true greeting is on its way
-		member := n.members.others["secondary"]
-		g := member.Status().Greeting
-		g.MaxKind = 1
-		n.members.recordGreeting(member, g)
-
-		must(t, n, state.SetMute{Mute: state.Mute{ID: "a", Until: time.Now().Add(time.Hour), Object: "Sales"}})
+func TestTheMiddleOfAnUpgrade(t *testing.T) {
+	clustertest.RunUpgrade(t, clustertest.Pair, func(t *testing.T) (clustertest.Backend, *clustertest.OlderNodes) {
+		r := newRig(t, clustertest.Pair)
+		return r, &r.older
 	})
 }

@@ -20,10 +20,6 @@ func (n *Node) Propose(ctx context.Context, op state.Op) (state.Result, error) {
 	if a, ok := op.(state.Accept); ok {
 		return n.accept(ctx, a)
 	}
-	// Checked here too, because a leader of the previous release could not even decode op.
-	if err := n.members.checkAllSupport(state.KindOf(op)); err != nil {
-		return state.Result{}, fmt.Errorf("propose: %w", err)
-	}
 	return n.terms.Propose(ctx, op)
 }
 
@@ -102,11 +98,6 @@ func (r *replica) awaitRevision(ctx context.Context, rev int64) {
 // propose commits op under this term's token. A split op ends at the first piece that is rejected.
 // The earlier pieces stay committed, and change nothing if the caller repeats them.
 func (t *term) propose(ctx context.Context, op state.Op) (state.Result, error) {
-	// An Accept only adds a request's key, which every release can read.
-	_, isAccept := op.(state.Accept)
-	if err := t.follower.members.checkAllSupport(state.KindOf(op)); err != nil && !isAccept {
-		return state.Result{}, fmt.Errorf("propose: %w", err)
-	}
 	// Some pieces may name only entries that are already gone. ErrNotFound is reported only if no
 	// piece found any.
 	var res state.Result

@@ -29,6 +29,7 @@ type rig struct {
 	wall  func(nodeID string) time.Time
 	ttl   map[string]time.Duration // by node; else 5 s
 	disks map[string]*disk
+	older clustertest.OlderNodes
 }
 
 // disk is where a node keeps its identity, with a fault switch.
@@ -112,6 +113,7 @@ func (r *rig) OpenOn(s clustertest.Setup) (clustertest.Node, error) {
 	if r.wall != nil {
 		wall = func() time.Time { return r.wall(s.Host) }
 	}
+	s = r.older.Disguise(s)
 	r.disks[s.Host].begin()
 	n, err := Open(Config{
 		WallClock: wall, Machines: s.Machines,

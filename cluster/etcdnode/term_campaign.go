@@ -98,6 +98,9 @@ func (n *Node) campaignDelay() (wait time.Duration, changed <-chan struct{}) {
 	case n.members.isRefusedButMayLead(lastLeader) && !n.replica.state.InMaintenance(lastLeader):
 		// Refusing its connections does not keep that member from leading, so stay out of its cluster.
 		return pollInterval, control.changed
+	case vacantFor < n.cfg.TTL+successorTimeout && n.leavesVacancyToOlderMember(control):
+		// That member may first have to wait for a lease to end, or for a named successor.
+		return pollInterval, control.changed
 	case control.vacancy.resigned && handover.To == n.cfg.NodeID:
 		return 0, control.changed
 	case control.vacancy.resigned && handover.To != "" && vacantFor < successorTimeout:
@@ -110,6 +113,25 @@ func (n *Node) campaignDelay() (wait time.Duration, changed <-chan struct{}) {
 		return min(pollInterval, n.primaryHeadStart()-vacantFor), control.changed
 	}
 	return 0, control.changed
+}
+
+// leavesVacancyToOlderMember reports whether a running member of an older release should campaign
+// first, or whether the first poll of a member is still pending. A member that does not reach etcd
+// counts too, because the nodes do not regain their contact at the same moment. Once this release
+// has written its format, such a member stops as soon as it reads the keys.
+func (n *Node) leavesVacancyToOlderMember(control controlKeys) bool {
+	var handover handoverValue
+	if control.vacancy.resigned {
+		handover = decodeValue[handoverValue](control.handover)
+	}
+	for _, p := range n.members.others {
+		status := p.Status()
+		isRunningOlder := status.IsReachable() && n.terms.LeavesLeadTo(status.Greeting, handover.From, handover.Cause)
+		if isRunningOlder || !status.Attempted {
+			return true
+		}
+	}
+	return false
 }
 
 // primaryHeadStart returns how long a Secondary lets the Primary campaign first. It is longer in a

@@ -24,6 +24,9 @@ func (s *Server) Propose(ctx context.Context, op state.Op) (state.Result, error)
 			return state.Result{}, err
 		}
 		res, err := s.tryPropose(ctx, op, data)
+		if earlier, ok := EarlierKind(op); ok && errors.Is(err, cluster.ErrOldMember) {
+			return s.Propose(ctx, earlier)
+		}
 		if !errors.Is(err, cluster.ErrTermOver) && !errors.Is(res.Err, cluster.ErrTermOver) {
 			return res, err
 		}
@@ -32,6 +35,17 @@ func (s *Server) Propose(ctx context.Context, op state.Op) (state.Result, error)
 			return state.Result{}, noLeaderError(lastErr, err)
 		}
 	}
+}
+
+// EarlierKind returns op as a kind of command that the previous release knows, if it has a
+// different one. Only a close request does, because it cannot wait for the end of an upgrade.
+func EarlierKind(op state.Op) (earlier state.Op, ok bool) {
+	accept, ok := op.(state.Accept)
+	if !ok || accept.MergesEqual {
+		return nil, false
+	}
+	accept.MergesEqual = true
+	return accept, true
 }
 
 // notSentError explains why a request did not reach the leader. It matches cluster.ErrTermOver, so
@@ -94,7 +108,7 @@ func (s *Server) tryPropose(ctx context.Context, op state.Op, data []byte) (stat
 	case err != nil:
 		return state.Result{}, fmt.Errorf("%w: forward to %s: %w", cluster.ErrUnknownOutcome, leader, err)
 	}
-	return resp.Result(leader)
+	return resp.Result(leader, op)
 }
 
 // HandleRequest serves a proposal or a handover request that the member from has forwarded.

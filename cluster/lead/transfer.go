@@ -92,6 +92,19 @@ func (s *Server) successors() []string {
 	return ids
 }
 
+// LeavesLeadTo reports whether this node must let the member lead if it can. An older release stops
+// at the data that this node writes as the leader, and the cluster would lose its standby. previous
+// is the last leader, and cause is why its term ended. A leader that cannot deliver, or an
+// operator, has chosen this node for a reason that this node must not overrule.
+func (s *Server) LeavesLeadTo(member peer.Greeting, previous string, cause cluster.Cause) bool {
+	wasChosen := cause == cluster.CauseDeliveryFailed || cause == cluster.CauseTransfer
+	// A maintenance is committed only after its handover.
+	isLeaving := cause == cluster.CauseStop || cause == cluster.CauseMaintenance
+	hasLeft := isLeaving && member.NodeID == previous
+	return member.IsOlder() && !wasChosen && !hasLeft &&
+		slices.Contains(s.successors(), member.NodeID) && !s.State.InMaintenance(member.NodeID)
+}
+
 // checkSuccessor returns why the member cannot become the leader, or nil.
 func (s *Server) checkSuccessor(nodeID string) error {
 	if err := s.Backend.Stall(); err != nil { // a handover is a write, too

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,9 +53,9 @@ func ProposeForwarded(
 	return Response{Rejection: rejectionToWire(res.Err), Version: res.Version, ID: res.ID}
 }
 
-// Result decodes the leader's response to a forwarded command. It returns cluster.ErrTermOver if
-// the command may be retried, and cluster.ErrUnknownOutcome if it may have been committed.
-func (r Response) Result(leader string) (state.Result, error) {
+// Result decodes the leader's response to the forwarded op. It returns cluster.ErrTermOver if op
+// may be retried, and cluster.ErrUnknownOutcome if it may have been committed.
+func (r Response) Result(leader string, op state.Op) (state.Result, error) {
 	switch r.Fault {
 	case "":
 		return state.Result{Err: RejectionFromWire(r.Rejection), Version: r.Version, ID: r.ID}, nil
@@ -63,5 +64,5 @@ func (r Response) Result(leader string) (state.Result, error) {
 	case FaultUnknownOutcome:
 		return state.Result{}, fmt.Errorf("%w: %s cannot tell", cluster.ErrUnknownOutcome, leader)
 	}
-	return state.Result{}, fmt.Errorf("forward to %s: %s", leader, r.Fault)
+	return state.Result{}, cmp.Or(r.Greeting.CheckSupports(op), fmt.Errorf("forward to %s: %s", leader, r.Fault))
 }

@@ -12,7 +12,6 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/peer"
-	"scomconnector/cluster/state"
 )
 
 // contacts polls and calls the other members, and detects mismatches between them and this node. It
@@ -204,46 +203,6 @@ func (c *contacts) unreachableMembers() (ids []string) {
 		}
 	}
 	return ids
-}
-
-// checkMembersSupport rejects a kind of command that a member in Raft's configuration cannot apply,
-// because that member would have to stop.
-func (c *contacts) checkMembersSupport(kind byte) error {
-	for id, version := range c.membersLacking(kind) {
-		if suffrage(c.raft.servers(), id) != "none" {
-			return fmt.Errorf("%w: %s runs %s, which does not know this: upgrade it first",
-				cluster.ErrOldMember, id, version)
-		}
-	}
-	return nil
-}
-
-// membersLacking returns the releases, by NodeID, of the members that cannot apply a kind of command.
-// For a member that has not responded since this process started, it uses the stored last greeting.
-func (c *contacts) membersLacking(kind byte) map[string]string {
-	versions := map[string]string{}
-	lastSeen := c.identity().LastSeen
-	for _, p := range c.peers {
-		seen := lastSeen[p.NodeID]
-		if peerStatus := p.Status(); peerStatus.Protocol != 0 {
-			seen = seen.Updated(peerStatus.Greeting)
-		}
-		if seen.MaxKind != 0 && !state.CanApply(seen.MaxKind, kind) {
-			versions[p.NodeID] = seen.Version
-		}
-	}
-	return versions
-}
-
-// adaptToMembers gives an Accept its earlier kind until all members are upgraded, because close
-// requests cannot wait for that. A member outside Raft's configuration counts too, since it may rejoin.
-func (c *contacts) adaptToMembers(op state.Op) state.Op {
-	accept, ok := op.(state.Accept)
-	if !ok || len(c.membersLacking(state.KindOf(op))) == 0 {
-		return op
-	}
-	accept.MergesEqual = true
-	return accept
 }
 
 // higherEpoch returns a member of this cluster that has committed the start of a higher epoch.

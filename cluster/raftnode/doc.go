@@ -15,7 +15,8 @@
 //   - term is the current period as leader.
 //
 // To see how a pair fails over, start at takeOverIfDue in takeover.go. claim.go has the variant with
-// a file share, and pair.go handles a leader that has lost its follower.
+// a file share, and pair.go handles a leader that has lost its follower. olderrelease.go has the rules
+// for a rolling upgrade.
 //
 // Together they are in one of these phases (status.go):
 //

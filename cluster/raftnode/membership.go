@@ -46,6 +46,10 @@ func (t *term) reconcileMember(ctx context.Context, p *remote) error {
 	t.reconfiguring <- struct{}{}
 	defer func() { <-t.reconfiguring }()
 
+	if t.pair == nil && t.mustLoseVote(p) { // in a pair, guardPair demotes
+		t.log.Warn("a member loses its vote, so that commits do not depend on an older release", "member", p.NodeID)
+		return t.awaitMembershipChange(ctx, t.inst.raft.DemoteVoter(raft.ServerID(p.NodeID), 0, changeTimeout), "demote")
+	}
 	peerStatus := p.Status()
 	if t.cfg.Machines.IsRetired(peerStatus.Machine) {
 		return nil
@@ -105,6 +109,9 @@ func (t *term) reconcileMember(ctx context.Context, p *remote) error {
 // accepts nothing is near the end of the log too. A member that considers this node an older copy
 // holds another history.
 func (t *term) mayPromote(p *remote, g greeting) bool {
+	if g.IsOlder() && t.mayLead() { // see mustLoseVote
+		return false
+	}
 	r := t.inst.raft
 	return g.Applied+maxLagEntries >= r.LastIndex() && g.Applied >= t.startIndex && p.mayVoteAgain(g.Applied) &&
 		!slices.Contains(g.OlderCopies, t.cfg.NodeID)

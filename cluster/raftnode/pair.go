@@ -176,6 +176,9 @@ type commitProgress struct {
 // checkFollower returns why the follower counts as lost, or "". It updates last.
 func (t *term) checkFollower(p *remote, last *commitProgress) string {
 	now := time.Now()
+	if g := p.Status(); g.IsOlder() && t.mayLead() { // see mustLoseVote
+		return "it runs the older release " + g.Version
+	}
 	if silent := now.Sub(later(p.lastAck(), t.startedAt)); silent > t.pair.maxSilence {
 		return fmt.Sprintf("it has not responded for %v", silent.Round(time.Millisecond))
 	}

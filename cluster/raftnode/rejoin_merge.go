@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -99,7 +100,7 @@ func (s *supervisor) sendUnreplicated(
 		}
 
 		for {
-			err := s.sendMergePart(ctx, r)
+			err := s.sendMergePart(ctx, r, op)
 			if err == nil {
 				break
 			}
@@ -134,6 +135,8 @@ var transientRemedy = cluster.Advice{Impasse: cluster.ImpasseTransient}.String()
 // err.
 func (s *supervisor) capacityRemedy(err error) string {
 	switch {
+	case errors.Is(err, cluster.ErrOldMember):
+		return "upgrade the leader now, although upgrade-check waits for this node: alerts wait in SCOM meanwhile"
 	case errors.Is(err, state.ErrParkedFull):
 		return "retry or remove parked alerts on the leader's Destinations page: there is no room for this node's"
 	case errors.Is(err, state.ErrOutboxFull):
@@ -150,9 +153,9 @@ var errWinnerGone = errors.New("the node of the higher epoch is unreachable")
 // errWinnerHasNoLeader means that no member of a higher epoch could commit a part of the merge.
 var errWinnerHasNoLeader = errors.New("the higher epoch has no leader at the moment")
 
-// sendMergePart offers r to each member of a higher epoch, one of which leads, and to an older copy
-// that leads.
-func (s *supervisor) sendMergePart(ctx context.Context, r request) error {
+// sendMergePart offers r, which carries op, to each member of a higher epoch, one of which leads,
+// and to an older copy that leads.
+func (s *supervisor) sendMergePart(ctx context.Context, r request, op state.Op) error {
 	lastErr := errWinnerHasNoLeader
 	localEpoch := s.identity().Epoch
 	older, _ := s.others.olderLeader()
@@ -170,7 +173,7 @@ func (s *supervisor) sendMergePart(ctx context.Context, r request) error {
 		case err != nil:
 			lastErr = peer.RootCause(err)
 		case resp.Fault != "" && resp.Fault != peer.FaultNotLeader:
-			lastErr = errors.New(resp.Fault)
+			lastErr = cmp.Or(resp.Greeting.CheckSupports(op), errors.New(resp.Fault))
 		case resp.Fault == "" && resp.Rejection != "":
 			lastErr = peer.RejectionFromWire(resp.Rejection)
 		case resp.Fault == "":

@@ -97,6 +97,9 @@ func (s *supervisor) runDue(ctx context.Context) error {
 	}
 
 	if winner, ok := s.others.higherEpoch(); ok && !s.takeover.mayOwnClaimAfter(ctx, winner.Status().Epoch) {
+		if winner.Status().IsOlder() && s.raft.isSoleVoter() && s.mayLead() {
+			return s.takeover.overruleOlderRelease(ctx, winner.NodeID)
+		}
 		return s.rejoin(ctx, winner.Status().Greeting)
 	}
 	if winner, ok := s.others.olderLeader(); ok && s.isLeaderless() {

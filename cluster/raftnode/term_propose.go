@@ -23,11 +23,11 @@ const (
 
 // propose commits op with this term's token. See cluster.Term.
 func (t *term) propose(ctx context.Context, op state.Op) (state.Result, error) {
-	op = t.others.adaptToMembers(op)
-	data, err := state.Encode(state.Command{Token: t.token, Op: op})
-	if err == nil {
-		err = t.others.checkMembersSupport(state.KindOf(op))
+	op, err := t.awaitVotersSupport(ctx, op)
+	if err != nil {
+		return state.Result{}, fmt.Errorf("propose: %w", err)
 	}
+	data, err := state.Encode(state.Command{Token: t.token, Op: op})
 	if err != nil {
 		return state.Result{}, fmt.Errorf("propose: %w", err)
 	}

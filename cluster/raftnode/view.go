@@ -64,6 +64,7 @@ func (n *Node) View() cluster.View {
 			v.Members[i].Retired = cluster.Replaced // it was added again, so another removal would retire its new machine
 		}
 	}
+	v.RaiseAlarmForOlderMembers()
 	return v
 }
 

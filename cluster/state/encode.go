@@ -54,11 +54,6 @@ const (
 	PreviousMaxKind = byte(kindSetExtendedMute)
 )
 
-// CanApply reports whether a member that last reported maxKind can apply an op of this kind. A
-// leader proposes no other op, because a member must stop at an unknown command. Whatever was last
-// reported, a member that takes part again supports PreviousMaxKind.
-func CanApply(maxKind, kind byte) bool { return kind <= max(maxKind, PreviousMaxKind) }
-
 // KindOf returns the number that identifies op's kind in an encoded command.
 func KindOf(op Op) byte { return byte(op.kind()) }
 

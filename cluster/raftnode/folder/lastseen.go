@@ -16,10 +16,6 @@ type LastSeen struct {
 	// PastIncarnations are the earlier incarnations, newest last. A folder that returns with one of
 	// them is an older copy.
 	PastIncarnations []string `json:"Past"`
-	// MaxKind is the newest kind of command that the node could apply, and Version is its release.
-	// Both are zero if unknown.
-	MaxKind byte   `json:"Knows,omitempty"`
-	Version string `json:"Version,omitempty"`
 }
 
 // maxPastIncarnations limits LastSeen.PastIncarnations. A folder gets a new incarnation when it is
@@ -33,8 +29,6 @@ func (s LastSeen) Updated(g peer.Greeting) LastSeen {
 		StartCount:       g.StartCount,
 		Process:          g.Process,
 		PastIncarnations: s.PastIncarnations,
-		MaxKind:          g.MaxKind,
-		Version:          g.Version,
 	}
 	if s.Incarnation != "" && s.Incarnation != g.Incarnation {
 		next.PastIncarnations = append(slices.Clone(s.PastIncarnations), s.Incarnation)
