@@ -26,6 +26,7 @@ func newUpgradeCommand() *cobra.Command {
 		Long: `Shows which node of a running cluster to upgrade next, so that alerts keep flowing: first the standby,
 then the witness, and last the leader, which fails over when it is stopped. It changes nothing. Run it on each
 node before you stop that node: it waits until the previous node has rejoined, caught up and got its vote.
+If an upgraded node leads early, the older nodes stop, and the command names them without waiting.
 
 Run it with the new program. It also says what will page or be refused at this site after the upgrade, and checks
 that this program can work beside the nodes' release. A node works only beside its own release and the one before.
@@ -97,7 +98,8 @@ const memberContactTimeout = 3 * time.Second
 // fetchFreshStatus polls the status until the node has had contact with all other members since the
 // first poll, except those with a fault. Otherwise a member that was just restarted would appear in
 // its earlier state. It also waits while a member is marked NotReady, because the leader's check of
-// a restarted standby takes a moment. After memberContactTimeout it returns the status as it is.
+// a restarted standby takes a moment, or is left behind, because it may just have been upgraded.
+// After memberContactTimeout it returns the status as it is.
 //
 // The result's Time is that of the first poll, so that lacksFreshContact can detect a silent
 // member.
@@ -114,7 +116,7 @@ func fetchFreshStatus(ctx context.Context, c *client.Client) (v1.Status, error) 
 		}
 		s.Time = first.Time
 		pending := slices.ContainsFunc(s.Members, func(m v1.Member) bool {
-			return lacksFreshContact(m, s) || m.NotReady != ""
+			return lacksFreshContact(m, s) || m.NotReady != "" || isLeftBehind(m, s, version)
 		})
 		if time.Now().After(deadline) || !pending {
 			return s, nil
@@ -164,6 +166,11 @@ func nextUpgrade(s v1.Status, unready map[string]string, to string) upgradeProgr
 		left = append(left, m)
 	}
 
+	if i := slices.IndexFunc(left, func(m v1.Member) bool { return isLeftBehind(m, s, to) }); i >= 0 {
+		progress.Next = left[i].Node
+		return progress
+	}
+
 	progress.Wait = reasonToWait(s, unready)
 	if progress.Wait != "" || len(left) == 0 {
 		return progress
@@ -182,6 +189,13 @@ func nextUpgrade(s v1.Status, unready map[string]string, to string) upgradeProgr
 	progress.Next = next.Node
 	progress.Leads = next.Node == s.Leader
 	return progress
+}
+
+// isLeftBehind reports whether m is not upgraded, and has dropped out under a leader that is. It cannot
+// follow that leader, so waiting for it is useless.
+func isLeftBehind(m v1.Member, s v1.Status, to string) bool {
+	needsUpgrade := m.Version != "" && !runsVersion(m, to) && m.Retired == ""
+	return needsUpgrade && runsVersion(s.Member(s.Leader), to) && safety.CheckPresent(&s, m) != nil
 }
 
 // upgradeRank orders the nodes for an upgrade. The standby comes first, to try the new version
@@ -206,12 +220,12 @@ func reasonToWait(s v1.Status, unready map[string]string) string {
 		switch absent := safety.CheckPresent(&s, m); {
 		case lacksFreshContact(m, s):
 			return fmt.Sprintf("%s has not responded since this command started: check that it is running", m.Label())
+		case unready[m.Node] != "": // the member knows better than the leader why it has no vote
+			return fmt.Sprintf("%s is not ready: %s", m.Node, unready[m.Node])
 		case absent != nil:
 			return absent.Reason + "; " + absent.Remedy
 		case m.Behind > maxEntriesBehind:
 			return fmt.Sprintf("%s is %d log entries behind: it is catching up", m.Node, m.Behind)
-		case unready[m.Node] != "":
-			return fmt.Sprintf("%s is not ready: %s", m.Node, unready[m.Node])
 		}
 	}
 	return ""

@@ -55,6 +55,20 @@ func TestTheLeaderIsUpgradedLast(t *testing.T) {
 	}
 }
 
+func TestANodeThatCannotFollowAnUpgradedLeaderIsUpgradedNext(t *testing.T) {
+	s := trio("secondary=2", "primary=1", "witness=1")
+	s.Members[1].Fault = "connection refused"
+	s.Members[2].Voter = false
+	if u := nextUpgrade(s, nil, "2"); u.Next != "primary" || u.Wait != "" {
+		t.Errorf("got %+v, want primary", u)
+	}
+
+	s.Members[1].Version = "2" // it is starting, which the stop of a node without a vote does not disturb
+	if u := nextUpgrade(s, nil, "2"); u.Next != "witness" || u.Wait != "" {
+		t.Errorf("got %+v, want witness", u)
+	}
+}
+
 func TestNoNodeIsStoppedWhileTheClusterIsNotWhole(t *testing.T) {
 	unready := map[string]string{}
 	for want, change := range map[string]func(*v1.Status){
