@@ -34,7 +34,11 @@ func TestAMemberThatIsTooOldIsRefused(t *testing.T) {
 		}
 
 		others := slices.Delete(slices.Clone(p.Procs), 1, 2)
-		for _, program := range []string{rig.ReleasedProgram(t, rig.LastRelease), ""} {
+		steps := []string{rig.ReleasedProgram(t, rig.LastRelease), ""}
+		if isOnEtcd(t) { // the standby leads as soon as the old leader stops, and the last release cannot follow it
+			steps = steps[1:]
+		}
+		for _, program := range steps {
 			for _, pr := range slices.Backward(others) {
 				replaceProgram(p, pr.ID, program)
 				flows(p)
@@ -65,7 +69,11 @@ func TestAllNodesOfAnOldReleaseAreUpgradedTogether(t *testing.T) {
 		replaceProgram(p, primary.ID, rig.ReleasedProgram(t, rig.RefusedRelease))
 		returnedAt := time.Now()
 		leader := p.AwaitNewLeader(primary)
-		awaitRefusal(p, leader)
+		if isOnEtcd(t) { // the old member reads the keys itself
+			awaitStopAtNewFormat(p, primary)
+		} else {
+			awaitRefusal(p, leader)
+		}
 		rig.Await(t, "a takeover is overdue", time.Minute, func() bool { return time.Since(returnedAt) > 5*rig.TakeoverAfter })
 		p.AwaitDeliveriesBy(leader)
 		if sent := p.Deliveries(returnedAt, primary); len(sent) > 0 || primary.IsLeader() {
@@ -74,6 +82,9 @@ func TestAllNodesOfAnOldReleaseAreUpgradedTogether(t *testing.T) {
 		p.StopFlowAndVerify(0)
 	})
 }
+
+// isOnEtcd reports whether t is the subtest that inEachShape runs on etcd.
+func isOnEtcd(t *testing.T) bool { return strings.HasSuffix(t.Name(), "/etcd") }
 
 // awaitRefusal waits until the node's status is not OK, and names the release to install on n1.
 func awaitRefusal(p *rig.Testbed, pr *rig.Process) {

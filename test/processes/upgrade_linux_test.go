@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"scomconnector/api/client"
+	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/etcdrig"
@@ -29,30 +30,36 @@ func built(t testing.TB, version string) string {
 	return path
 }
 
-// inEachShape runs a long test on a pair, on a pair with a witness, and on a pair on etcd. All nodes
-// run the program of the given release.
-func inEachShape(t *testing.T, release string, test func(t *testing.T, p *rig.Testbed)) {
+// inEachShape runs a long test on a pair, on a pair with a witness, on a pair on etcd, and on the
+// shapes in more. All nodes run the program of the given release.
+func inEachShape(t *testing.T, release string, test func(t *testing.T, p *rig.Testbed), more ...string) {
 	t.Parallel()
-	for _, shape := range []string{"pair", "witness", "etcd"} {
-		t.Run(shape, func(t *testing.T) {
-			rig.ParallelLong(t)
-			older := rig.ReleasedProgram(t, release)
-			o := rig.PairWithTiming("relaxed", "availability")
-			switch shape {
-			case "witness":
-				o = rig.ThreeNodesRelaxed
-			case "etcd":
-				o = rig.EtcdPair(etcdrig.Installed.Start(t, 1), 5)
-			}
-			o.ClusterSettings += `"SendOwnChanges": true,`
-
-			p := rig.NewTestbed(t, o)
-			for _, pr := range p.Procs {
-				pr.Executable = older
-			}
-			test(t, p)
-		})
+	for _, shape := range append([]string{"pair", "witness", "etcd"}, more...) {
+		t.Run(shape, func(t *testing.T) { test(t, testbedOf(t, release, shape)) })
 	}
+}
+
+// testbedOf returns the nodes for a long test. They are not started yet.
+func testbedOf(t *testing.T, release, shape string) *rig.Testbed {
+	rig.ParallelLong(t)
+	older := rig.ReleasedProgram(t, release)
+	o := rig.PairWithTiming("relaxed", "availability")
+	switch shape {
+	case "claim": // each stop of a node begins an epoch, which that node must rejoin
+		o = rig.PairWithTiming("relaxed", "claim")
+		o.NodeSettings += fmt.Sprintf(`"ClaimDir": %q,`, t.TempDir())
+	case "witness":
+		o = rig.ThreeNodesRelaxed
+	case "etcd":
+		o = rig.EtcdPair(etcdrig.Installed.Start(t, 1), 5)
+	}
+	o.ClusterSettings += `"SendOwnChanges": true,`
+
+	p := rig.NewTestbed(t, o)
+	for _, pr := range p.Procs {
+		pr.Executable = older
+	}
+	return p
 }
 
 // A cluster is upgraded while alerts flow, in the order that upgrade-check names. Nothing is lost or
@@ -69,38 +76,117 @@ func TestARollingUpgradeIsNotNoticed(t *testing.T) {
 		closesDone(p, closes)
 		kept()
 		p.StopFlowAndVerify(0)
+	}, "claim")
+}
+
+// The operator upgrades the leader first. The older Secondary then leads, and tries to fail back.
+func TestAnUpgradedPrimaryLeavesTheLeadToTheOlderSecondary(t *testing.T) {
+	inEachShape(t, rig.LastRelease, func(t *testing.T, p *rig.Testbed) {
+		program := built(t, "v2.0.0")
+		primary := p.StartWithFlow()
+		secondary := p.Procs[1]
+		applyWith(p, primary, `"FailbackDelay": 1,`)
+		replaceProgram(p, primary.ID, program)
+		upgradedAt := time.Now()
+		rig.Await(t, "a failback has failed", time.Minute, func() bool {
+			return strings.Contains(string(p.ReadFile(filepath.Join(secondary.Dir, "log"))), "failover to the Primary failed")
+		})
+		p.AwaitDeliveriesBy(secondary)
+		if sent := p.Deliveries(upgradedAt, primary); len(sent) > 0 {
+			t.Errorf("the upgraded node has sent %v", sent)
+		}
+
+		for range p.Procs[1:] {
+			replaceProgram(p, upgradeCheck(p, program), program)
+		}
+		p.AwaitDeliveriesBy(p.AwaitAssembled())
+		p.StopFlowAndVerify(0)
 	})
 }
 
-// Each release follows the other's leader, and takes over from it. A mute of an object, which the
-// releases forward with different calls, is set through the standby each time.
-func TestTheLastReleaseAndThisOneLeadInTurn(t *testing.T) {
-	inEachShape(t, rig.LastRelease, func(t *testing.T, p *rig.Testbed) {
-		for _, pr := range p.Procs {
-			p.EditFile(filepath.Join(pr.Dir, "SCOMConnectorConfig.json"), `"SendOwnChanges"`, `"Failback": "manual", "SendOwnChanges"`)
-		}
-		older, newer := p.Procs[0], p.Procs[1]
-		newer.Executable = ""
-		p.StartWithFlow()
+// The leader of a pair crashes, and is upgraded before it returns. The older node has taken over, and
+// cannot read what only the upgraded node has. That node keeps it until the leader is upgraded too.
+func TestAnUpgradedNodeRejoinsOnceTheOlderLeaderIsUpgraded(t *testing.T) {
+	p := testbedOf(t, rig.LastRelease, "pair")
+	program := built(t, "v2.0.0")
+	crashed := p.StartWithFlow()
+	partner := p.Procs[1]
+	crashed.Kill()
+	p.AwaitDeliveriesBy(partner)
 
-		for _, standby := range []*rig.Process{newer, older} {
-			p.RunCommand("mute", "--host", "sql07", "--object", "for "+standby.ID, "--for", "1h", "--yes", "--url", standby.URL)
-			closes := closesWait(p, 10)
-			rig.Await(t, "a transfer works", time.Minute, func() bool {
-				code, _ := runCommand(newer, "transfer", "--to", standby.ID, "--yes")
-				return code == 0
-			})
-			p.AwaitDeliveriesBy(standby)
-			closesDone(p, closes)
-			p.AwaitAssembled()
-		}
-
-		mutes, err := client.New(older.URL, "").Mutes(t.Context())
-		if err != nil || len(mutes) != 2 || mutes[0].Object == "" || mutes[1].Object == "" {
-			t.Errorf("got the mutes %+v and the error %v, want two with an object", mutes, err)
-		}
-		p.StopFlowAndVerify(0)
+	crashed.Executable = program
+	crashed.Start()
+	rig.Await(t, "the status advises the upgrade", time.Minute, func() bool {
+		s, err := crashed.Status()
+		return err == nil && strings.Contains(s.Verdict.Text+s.Verdict.Do, "upgrade the leader now")
 	})
+	p.AwaitDeliveriesBy(partner)
+
+	replaceProgram(p, partner.ID, program)
+	p.AwaitDeliveriesBy(p.AwaitAssembled())
+	p.StopFlowAndVerify(rig.BatchSize)
+}
+
+// The last release leads an upgraded standby, and is then killed. The standby leads in the new format,
+// at which the other nodes stop until they are upgraded.
+func TestTheOlderLeaderFailsInTheMiddleOfAnUpgrade(t *testing.T) {
+	inEachShape(t, rig.LastRelease, func(t *testing.T, p *rig.Testbed) {
+		program := built(t, "v2.0.0")
+		older := p.Procs[0]
+		newer := p.Procs[1]
+		newer.Executable = program
+		p.StartWithFlow()
+		p.RunCommand("mute", "--host", "sql07", "--object", "Sales", "--for", "1h", "--yes", "--url", newer.URL)
+		closes := closesWait(p, 10)
+		code, out := runCommand(newer, "cursors", "rewind", "alerts/default", "--to", "1m", "--yes")
+		if code == 0 || !strings.Contains(out, "upgrade it first") {
+			t.Errorf("a rewind under the older leader: exit code %d\n%s", code, out)
+		}
+
+		older.Kill()
+		killedAt := time.Now()
+		p.AwaitDeliveriesBy(newer)
+		older.Start()
+		leftBehind := slices.Delete(slices.Clone(p.Procs), 1, 2)
+		for _, pr := range leftBehind {
+			awaitStopAtNewFormat(p, pr)
+			pr.Start() // as its service manager does
+			awaitStopAtNewFormat(p, pr)
+		}
+		p.AwaitDeliveriesBy(newer)
+		closesDone(p, closes)
+		if sent := p.Deliveries(killedAt.Add(time.Second), older); len(sent) > 0 {
+			t.Errorf("the older node has sent %v", sent)
+		}
+		if s, err := newer.Status(); err != nil || !strings.Contains(s.Verdict.Text, "cannot follow this leader: upgrade it") {
+			t.Errorf("got the verdict %+v and the error %v, want the advice to upgrade", s.Verdict, err)
+		}
+
+		for _, pr := range leftBehind {
+			if next := upgradeCheck(p, program); next != pr.ID {
+				t.Errorf("upgrade-check names %q, want %s", next, pr.ID)
+			}
+			pr.Executable = program
+			pr.Start()
+		}
+		p.AwaitAssembled()
+		p.RunCommand("transfer", "--to", older.ID, "--yes", "--url", newer.URL)
+		p.AwaitDeliveriesBy(older)
+		if mutes, err := client.New(older.URL, "").Mutes(t.Context()); err != nil || len(mutes) != 1 {
+			t.Errorf("got the mutes %+v and the error %v, want one", mutes, err)
+		}
+		p.StopFlowAndVerify(rig.BatchSize)
+	}, "claim")
+}
+
+// awaitStopAtNewFormat waits until a process has ended by itself, and checks that its last lines name the cause.
+func awaitStopAtNewFormat(p *rig.Testbed, pr *rig.Process) {
+	p.T.Helper()
+	rig.Await(p.T, pr.ID+" stops", time.Minute, func() bool { return retry.IsClosed(pr.Done) })
+	log := string(p.ReadFile(filepath.Join(pr.Dir, "log")))
+	if end := log[max(0, len(log)-1000):]; pr.Err == nil || !strings.Contains(end, "upgrade this node") {
+		p.T.Errorf("%s has ended with %v, and its log with:\n%s", pr.ID, pr.Err, end)
+	}
 }
 
 // A single node has nobody to hand over to: alerts wait in SCOM while it is replaced. Its folder is
@@ -247,6 +333,12 @@ func upgradeCheck(p *rig.Testbed, program string) (next string) {
 			p.T.Log(said)
 		}
 	}()
+	for _, pr := range p.Procs {
+		rig.Await(p.T, pr.ID+" has started or ended", time.Minute, func() bool { // as a service manager waits
+			_, err := pr.Status()
+			return err == nil || retry.IsClosed(pr.Done)
+		})
+	}
 	rig.Await(p.T, "upgrade-check names a node", 60*time.Second, func() bool {
 		for _, pr := range p.Procs { // any node will do, if it answers
 			out, err := exec.Command(program, "upgrade-check", "--json", "--url", pr.URL).Output()
