@@ -163,7 +163,7 @@ func (s *server) submit(w http.ResponseWriter, r *http.Request, parsed parsedClo
 
 	response := v1.CloseAnswer{Success: true, ID: parsed.id(), Request: id, Status: "queued", Ignored: parsed.ignoredKeys}
 	if verdict, settled := s.awaitResult(r.Context(), id, parsed.wait); settled {
-		response.Status = parsed.responseStatus(verdict.Status)
+		response.Status = verdict.Status
 		response.Reason = verdict.Reason
 	}
 	return response, nil
@@ -215,11 +215,7 @@ func (s *server) awaitResult(ctx context.Context, id string, wait time.Duration)
 // shuts down.
 func withTimeoutOrShutdown(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(ctx, d)
-	shutdownCtx, ok := ctx.Value(shutdownKey{}).(context.Context) // absent unless the server came from NewServer
-	if !ok {
-		return ctx, cancel
-	}
-	stop := context.AfterFunc(shutdownCtx, cancel)
+	stop := context.AfterFunc(shutdownContext(ctx), cancel)
 	return ctx, func() { stop(); cancel() }
 }
 

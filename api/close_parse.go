@@ -248,20 +248,6 @@ func withoutControls(s string) string {
 	}, s))
 }
 
-// responseStatus returns the status for the response. It replaces "closed" with "done" if the
-// request was not for a close.
-func (p *parsedClose) responseStatus(status string) string {
-	if p.request.KeepState || p.request.State != alert.StateClosed {
-		switch status {
-		case "closed":
-			return "done"
-		case "already_closed":
-			return "already_done"
-		}
-	}
-	return status
-}
-
 // auditText describes the request for the audit log. It includes the names of changed fields, but
 // not their values.
 func (p *parsedClose) auditText() string {

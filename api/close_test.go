@@ -336,8 +336,8 @@ func TestVerdictsOfSCOM(t *testing.T) {
 		{"closed before", `{"detail":"Closed","id":"` + guid + `"}`, "already_closed", 200, "already_closed"},
 		{"unknown", `{"detail":"Closed","id":"` + guid + `"}`, "already_closed", 200, "already_closed"},
 		{"refused", `{"detail":"Closed","id":"` + guid + `"}`, "refused", 409, "refused"},
-		{"another state", `{"id":"` + guid + `","detail":"Acknowledged"}`, "closed", 200, "done"},
-		{"fields, so before", `{"id":"` + guid + `","detail":"Update","owner":"bob"}`, "already_closed", 200, "already_done"},
+		{"another state", `{"id":"` + guid + `","detail":"Acknowledged"}`, "done", 200, "done"},
+		{"fields, so before", `{"id":"` + guid + `","detail":"Update","owner":"bob"}`, "already_done", 200, "already_done"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			n := &node{closes: fakeCloses{verdict: v1.CloseVerdict{Status: c.verdict}, delay: 2 * time.Second}}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -152,7 +153,7 @@ func (s *server) events(w http.ResponseWriter, r *http.Request) {
 // the server shuts down.
 func (s *server) streamEvents(r *http.Request, stream eventStream, wanted topic) {
 	ctx := r.Context()
-	shutdown := shutdownSignal(ctx)
+	shutdown := shutdownContext(ctx).Done()
 	tick := time.NewTicker(statusCheckInterval)
 	defer tick.Stop()
 
@@ -183,13 +184,11 @@ func (s *server) streamEvents(r *http.Request, stream eventStream, wanted topic)
 	}
 }
 
-// shutdownSignal returns a channel that is closed when the server shuts down. It returns nil unless
-// the server came from NewServer.
-func shutdownSignal(ctx context.Context) <-chan struct{} {
-	if shutdownCtx, ok := ctx.Value(shutdownKey{}).(context.Context); ok {
-		return shutdownCtx.Done()
-	}
-	return nil
+// shutdownContext returns a context that is cancelled when the server shuts down. That never happens
+// unless the server came from NewServer.
+func shutdownContext(ctx context.Context) context.Context {
+	shutdown, _ := ctx.Value(shutdownKey{}).(context.Context)
+	return cmp.Or(shutdown, context.Background())
 }
 
 // eventStream writes to a long-lived response, and flushes after each write.

@@ -54,9 +54,9 @@ func NewActions(c Cluster, delivery Delivery, alerts AlertLookup, status func() 
 		muteLock: make(chan struct{}, 1), previewLock: make(chan struct{}, 1),
 	}
 
-	muteCall.Serve(c.Peers, a.serveMute)
-	extendedMuteCall.Serve(c.Peers, a.serveMute)
-	endMuteCall.Serve(c.Peers, a.serveEndMute)
+	muteCall.Serve(c.Peers, a.muteHandler(a.addMute))
+	extendedMuteCall.Serve(c.Peers, a.muteHandler(a.addMute))
+	endMuteCall.Serve(c.Peers, a.muteHandler(a.endMute))
 	previewMuteCall.Serve(c.Peers, a.servePreviewMute)
 	previewExtendedMuteCall.Serve(c.Peers, a.servePreviewMute)
 	resendCall.Serve(c.Peers, a.serveResend)

@@ -18,6 +18,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/syncback"
 )
 
@@ -123,11 +124,7 @@ func (c Closes) explainSubmitError(err error, since time.Time) error {
 }
 
 func sortedFields(m map[string]string) []state.Field {
-	var out []state.Field
-	for _, name := range slices.Sorted(maps.Keys(m)) {
-		out = append(out, state.Field{Name: name, Value: m[name]})
-	}
-	return out
+	return lists.Map(slices.Sorted(maps.Keys(m)), func(name string) state.Field { return state.Field{Name: name, Value: m[name]} })
 }
 
 // everSent reports whether any pipeline still remembers that it has sent the alert.
@@ -150,7 +147,7 @@ func (c Closes) AwaitResult(ctx context.Context, id string) (v1.CloseVerdict, bo
 		changed := c.State.OutboxChanged()
 		if _, isPending := c.State.PendingRequest(id); !isPending {
 			if e, isCompleted := c.State.CompletedRequest(id); isCompleted {
-				return v1.CloseVerdict{Status: statusOf(e.Outcome), Reason: e.Reason, At: e.At}, true
+				return v1.CloseVerdict{Status: resultStatusOf(e.Request, e.Outcome), Reason: e.Reason, At: e.At}, true
 			}
 		}
 		select {
@@ -161,28 +158,20 @@ func (c Closes) AwaitResult(ctx context.Context, id string) (v1.CloseVerdict, bo
 	}
 }
 
-func statusOf(o state.RequestOutcome) string {
-	switch o {
-	case state.RequestDone:
-		return "closed"
-	case state.RequestAlreadyDone:
-		return "already_closed"
-	}
-	return "refused"
-}
-
 // resultStatusOf returns the status of a completed request. Only a request to close uses the word
 // "closed".
-func resultStatusOf(requestedState int, o state.RequestOutcome) string {
-	if requestedState != int(alert.StateClosed) {
-		switch o {
-		case state.RequestDone:
-			return "done"
-		case state.RequestAlreadyDone:
-			return "already_done"
-		}
+func resultStatusOf(r state.CloseRequest, o state.RequestOutcome) string {
+	done := "closed"
+	if r.KeepState || r.State != alert.StateClosed {
+		done = "done"
 	}
-	return statusOf(o)
+	switch o {
+	case state.RequestDone:
+		return done
+	case state.RequestAlreadyDone:
+		return "already_" + done
+	}
+	return "refused"
 }
 
 // Rules implements api.CloseSubmitter.
@@ -205,23 +194,19 @@ func (c Closes) LimitedOutbox(maxPending, maxSettled int) v1.OutboxList {
 	requests := c.State.Outbox(maxPending)
 	progress, fault, known := c.Delivery.CloseProgress(requests)
 	list.Error = fault
-	defaultProgress := ""
-	if !known && len(requests) > 0 {
-		defaultProgress = "waiting for " + c.executorName()
-	}
 	for i, r := range requests {
 		e := outboxEntry(r)
 		if known {
 			e.Stands = progress[i]
 		} else {
-			e.Stands = defaultProgress
+			e.Stands = "waiting for " + c.executorName()
 		}
 		list.Entries = append(list.Entries, e)
 	}
 
 	for _, s := range c.State.CompletedRequests(maxSettled) {
 		e := outboxEntry(s.Request)
-		status := resultStatusOf(e.State, s.Outcome)
+		status := resultStatusOf(s.Request, s.Outcome)
 		if syncback.IsRequestID(e.ID) && s.Outcome == state.RequestAlreadyDone && s.Reason != "" {
 			status = "skipped"
 		}

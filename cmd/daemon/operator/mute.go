@@ -38,18 +38,6 @@ func (a *Actions) EndMute(ctx context.Context, id, _ string) (v1.Mute, error) {
 	return a.changeMute(ctx, endMuteCall, muteRequest{ID: id})
 }
 
-func (a *Actions) serveMute(ctx context.Context, req muteRequest) (muteResponse, error) {
-	return a.withMuteLock(ctx, func(ctx context.Context, now time.Time) (v1.Mute, error) {
-		return a.addMute(ctx, req, now)
-	}), nil
-}
-
-func (a *Actions) serveEndMute(ctx context.Context, req muteRequest) (muteResponse, error) {
-	return a.withMuteLock(ctx, func(ctx context.Context, now time.Time) (v1.Mute, error) {
-		return a.endMute(ctx, req.ID, now)
-	}), nil
-}
-
 func (a *Actions) addMute(ctx context.Context, req muteRequest, now time.Time) (v1.Mute, error) {
 	if known, found := a.State.Mute(req.ID); found {
 		if !sameAuthor(known, req.By, req.Request.Comment) {
@@ -98,10 +86,10 @@ func (a *Actions) plannedMute(o v1.MuteOrder, now time.Time) (state.Mute, error)
 	return m, nil
 }
 
-func (a *Actions) endMute(ctx context.Context, id string, now time.Time) (v1.Mute, error) {
-	m, found := a.State.Mute(id)
+func (a *Actions) endMute(ctx context.Context, req muteRequest, now time.Time) (v1.Mute, error) {
+	m, found := a.State.Mute(req.ID)
 	if !found {
-		return v1.Mute{}, a.unknownMuteError(id, now)
+		return v1.Mute{}, a.unknownMuteError(req.ID, now)
 	}
 	shown := a.listedMute(m, now) // while it still has its count
 	if !now.Before(m.Until) {

@@ -156,31 +156,32 @@ func (a *Actions) callLeaderForMute(
 	}
 }
 
-// withMuteLock runs change on the leader, one at a time and within rpc.Timeout.
-func (a *Actions) withMuteLock(
-	ctx context.Context, change func(ctx context.Context, now time.Time) (v1.Mute, error),
-) muteResponse {
-	if a.calledByWitness(ctx) {
-		return muteRejectionResponse(api.ErrWitnessMute)
-	}
-	if !a.View().Leading {
-		return muteResponse{}
-	}
+// muteHandler returns a handler that runs change on the leader, one at a time and within rpc.Timeout.
+func (a *Actions) muteHandler(
+	change func(context.Context, muteRequest, time.Time) (v1.Mute, error),
+) func(context.Context, muteRequest) (muteResponse, error) {
+	return func(ctx context.Context, req muteRequest) (muteResponse, error) {
+		if a.calledByWitness(ctx) {
+			return muteRejectionResponse(api.ErrWitnessMute), nil
+		}
+		if !a.View().Leading {
+			return muteResponse{}, nil
+		}
 
-	ctx, cancel := context.WithTimeout(ctx, rpc.Timeout-time.Second)
-	defer cancel()
-	select {
-	case a.muteLock <- struct{}{}:
-		defer func() { <-a.muteLock }()
-	case <-ctx.Done():
-		return muteResponse{}
+		ctx, cancel := context.WithTimeout(ctx, rpc.Timeout-time.Second)
+		defer cancel()
+		select {
+		case a.muteLock <- struct{}{}:
+			defer func() { <-a.muteLock }()
+		case <-ctx.Done():
+			return muteResponse{}, nil
+		}
+		m, err := change(ctx, req, muteClock())
+		if err != nil {
+			return muteRejectionResponse(err), nil
+		}
+		return muteResponse{Mute: &m}, nil
 	}
-
-	m, err := change(ctx, muteClock())
-	if err != nil {
-		return muteRejectionResponse(err)
-	}
-	return muteResponse{Mute: &m}
 }
 
 func (a *Actions) calledByWitness(ctx context.Context) bool {

@@ -8,6 +8,7 @@ import (
 	"scomconnector/cmd/daemon/mute"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/publisher/normalise"
 )
 
@@ -71,9 +72,5 @@ func nearestFirst(a, b suggestedObject) int {
 }
 
 func (s *objectSuggestions) names() []string {
-	var names []string
-	for _, object := range s.nearest {
-		names = append(names, object.name)
-	}
-	return names
+	return lists.Map(s.nearest, func(object suggestedObject) string { return object.name })
 }

@@ -12,6 +12,7 @@ import (
 	"scomconnector/cmd/daemon/mute"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 // maxRepeatDelay is how long a client may take to repeat a request whose response was lost.
@@ -169,12 +170,7 @@ func mutePeriod(o v1.MuteOrder, now time.Time) (from, until time.Time, err error
 }
 
 func checkMuteCapacity(stored []state.Mute, now time.Time) error {
-	unended := 0
-	for _, m := range stored {
-		if now.Before(m.Until) {
-			unended++
-		}
-	}
+	unended := lists.Count(stored, func(m state.Mute) bool { return now.Before(m.Until) })
 	if unended < mute.MaxActive {
 		return nil
 	}

@@ -4,12 +4,12 @@ import (
 	"context"
 	"path/filepath"
 	"slices"
-	"sync"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cluster/rpc"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/lists"
 )
 
 const publicKeyCall rpc.Call[rpc.None, publicKeyResponse] = "public key"
@@ -21,31 +21,13 @@ type publicKeyResponse struct {
 
 // PublicKeys implements api.Settings.
 func (c Cluster) PublicKeys(ctx context.Context) []v1.MemberKey {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
-	view := c.View()
-	members := slices.DeleteFunc(slices.Clone(view.Members), func(m cluster.MemberView) bool {
-		return m.Role == cluster.Witness
-	})
-	responses := make([]publicKeyResponse, len(members))
-	var wg sync.WaitGroup
-	for i, m := range members {
-		if m.NodeID != view.NodeID && !m.InContact() {
-			responses[i].MemberKey = v1.MemberKey{Node: m.NodeID, Unanswered: m.NodeID + " is unreachable"}
-			continue
-		}
-		wg.Go(func() {
-			var err error
-			responses[i], err = publicKeyCall.Request(ctx, c.Peers, m.NodeID, rpc.None{})
-			if err != nil {
-				responses[i].MemberKey = v1.MemberKey{Node: m.NodeID, Unanswered: err.Error()}
-			}
-		})
-	}
-	wg.Wait()
-
+	members := lists.Filter(c.View().Members, func(m cluster.MemberView) bool { return m.Role != cluster.Witness })
+	responses, errs := requestFromEach(ctx, c, members, publicKeyCall, rpc.None{})
 	var keys []v1.MemberKey
-	for _, a := range responses {
+	for i, a := range responses {
+		if errs[i] != nil {
+			a.MemberKey = v1.MemberKey{Node: members[i].NodeID, Unanswered: errs[i].Error()}
+		}
 		a.Replaced = slices.ContainsFunc(responses, func(other publicKeyResponse) bool {
 			return slices.Contains(other.Earlier, a.PublicKey)
 		})

@@ -14,6 +14,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/retry"
 )
 
@@ -131,12 +132,8 @@ func (a *Actions) sendOutcome(
 
 // newestParked returns the alert's newest parked entry, or the zero value.
 func (a *Actions) newestParked(pipeline string, id alert.ID) state.Parked {
-	all := a.State.ParkedList(pipeline)
-	i := slices.IndexFunc(all, func(p state.Parked) bool { return p.Version.ID == id })
-	if i < 0 {
-		return state.Parked{}
-	}
-	return all[i]
+	newest, _ := lists.Find(a.State.ParkedList(pipeline), func(p state.Parked) bool { return p.Version.ID == id })
+	return newest
 }
 
 // ResolveDestination implements api.Actions.
@@ -160,12 +157,9 @@ func (a *Actions) findDestination(name string) (settings.Destination, error) {
 		return all[0], nil
 	}
 
-	var names []string
-	for _, d := range all {
-		if d.Name == name {
-			return d, nil
-		}
-		names = append(names, d.Name)
+	names := lists.Map(all, func(d settings.Destination) string { return d.Name })
+	if i := slices.Index(names, name); i >= 0 {
+		return all[i], nil
 	}
 	if name == "" {
 		return settings.Destination{}, fmt.Errorf("%w: name one of the destinations %s",

@@ -18,6 +18,7 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/lists"
 )
 
 // Settings implements api.Settings. An operator can read the settings on any node, and change them
@@ -73,27 +74,20 @@ func (s Settings) Preview(ctx context.Context, change api.SettingsChange) (v1.Se
 		warnings = append(warnings, "this change will be refused: "+f.WithoutLocation())
 	}
 
-	var kept []*settings.Cluster
-	for _, v := range s.CurrentSettings.History() {
-		kept = append(kept, v.Settings())
-	}
+	kept := lists.Map(s.CurrentSettings.History(), func(v settings.Version) *settings.Cluster { return v.Settings() })
 	for _, r := range next.NewReceivers(kept...) {
 		warnings = append(warnings, r.String())
 	}
 
 	preview := v1.SettingsPreview{Warnings: warnings, Notes: s.notes(ctx, text), Moves: s.moves(ctx, text)}
-	for _, f := range slices.Concat(faults, forbidden) {
-		preview.Faults = append(preview.Faults, f.WithoutLocation())
-	}
+	preview.Faults = lists.Map(slices.Concat(faults, forbidden), settings.Fault.WithoutLocation)
 
 	replaced := settings.FindReplacedSecrets(text, s.State.ConfigHistory())
 	preview.KeptSecrets = map[string]string{}
 	for _, field := range replaced.Kept {
 		preview.KeptSecrets[field.Key] = field.Reference
 	}
-	for _, field := range replaced.Unclear {
-		preview.UnclearSecrets = append(preview.UnclearSecrets, field.Key)
-	}
+	preview.UnclearSecrets = lists.Map(replaced.Unclear, func(field settings.SecretField) string { return field.Key })
 	return preview, nil
 }
 
@@ -143,11 +137,7 @@ func (s Settings) Versions() []v1.SettingsVersion { return health.SettingsVersio
 
 // Values implements api.Settings.
 func (Settings) Values(text string) []page.Setting {
-	var all []page.Setting
-	for _, v := range settings.DisplayValues([]byte(text)) {
-		all = append(all, page.Setting(v))
-	}
-	return all
+	return lists.Map(settings.DisplayValues([]byte(text)), func(v settings.DisplayValue) page.Setting { return page.Setting(v) })
 }
 
 // Apply implements api.Settings.

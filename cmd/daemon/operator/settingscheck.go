@@ -14,6 +14,7 @@ import (
 	"scomconnector/cluster/rpc"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/lists"
 )
 
 const checkSettingsCall rpc.Call[settingsRequest, SettingsCheck] = "settings"
@@ -79,15 +80,29 @@ func (s Settings) blockingFaults(
 			return f.Code() == r.code
 		})
 	})
-	var lines []string
-	for _, f := range s.withoutMissedSecrets(cfg, faults) {
-		lines = append(lines, f.text)
-	}
-	return lines
+	return lists.Map(s.withoutMissedSecrets(cfg, faults), func(f reportedFault) string { return f.text })
 }
 
 // checkTimeout bounds the calls for the members' checks of the settings, and for their public keys.
 const checkTimeout = 3 * time.Second
+
+// requestFromEach calls the members concurrently, and returns the response and the error of each.
+func requestFromEach[Q, A any](ctx context.Context, c Cluster, members []cluster.MemberView, call rpc.Call[Q, A], req Q) ([]A, []error) {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	responses := make([]A, len(members))
+	errs := make([]error, len(members))
+	var wg sync.WaitGroup
+	for i, m := range members {
+		if m.NodeID != c.Node.NodeID && !m.InContact() {
+			errs[i] = errors.New(m.NodeID + " is unreachable")
+			continue
+		}
+		wg.Go(func() { responses[i], errs[i] = call.Request(ctx, c.Peers, m.NodeID, req) })
+	}
+	wg.Wait()
+	return responses, errs
+}
 
 // checkOnAllMembers makes every reachable member check the text, and returns their faults as an
 // error. It also returns the members that did not respond. They block nothing, because a machine
@@ -107,27 +122,10 @@ func (s Settings) checkOnAllMembers(ctx context.Context, text []byte) (unchecked
 		return nil, fmt.Errorf("%w:\n%w", api.ErrInvalid, faults)
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
-	view := s.View()
-	checks := make([]SettingsCheck, len(view.Members))
-	callErrs := make([]error, len(view.Members))
-	var wg sync.WaitGroup
-	for i, m := range view.Members {
-		switch {
-		case m.NodeID == view.NodeID:
-		case !m.InContact():
-			callErrs[i] = errors.New("unreachable")
-		default:
-			wg.Go(func() {
-				checks[i], callErrs[i] = checkSettingsCall.Request(ctx, s.Peers, m.NodeID, settingsRequest{text})
-			})
-		}
-	}
-	wg.Wait()
-
+	others := lists.Filter(s.View().Members, func(m cluster.MemberView) bool { return m.NodeID != s.Node.NodeID })
+	checks, callErrs := requestFromEach(ctx, s.Cluster, others, checkSettingsCall, settingsRequest{text})
 	var lines []string
-	for i, m := range view.Members {
+	for i, m := range others {
 		if callErrs[i] != nil {
 			unchecked = append(unchecked, m.NodeID)
 			s.Log.Warn("a member did not check the new settings", "member", m.NodeID, "reason", callErrs[i])
