@@ -12,6 +12,7 @@ import (
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 // muteAction mutes alerts like the one whose name, host and object are in the URL. The operator
@@ -142,9 +143,7 @@ func (s *server) addMutePreview(ctx context.Context, form *page.MuteForm, select
 // muteChoices are the fields that every form for a new mute has.
 func muteChoices(_ v1.Status, f formValues) []page.Choice {
 	length := page.Choice{Name: "for", Label: "For how long", Selected: defaultMuteLength}
-	for _, l := range muteLengths {
-		length.Options = append(length.Options, l.label)
-	}
+	length.Options = lists.Map(muteLengths, func(l muteLength) string { return l.label })
 	if slices.Contains(length.Options, f["for"]) {
 		length.Selected = f["for"]
 	}

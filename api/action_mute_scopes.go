@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"net/netip"
 	"regexp"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 // unknownHost is the host in the title of an alert that names none.
@@ -156,13 +156,9 @@ func chosenScope(f formValues) (muteScope, error) {
 		err := fmt.Errorf("%w: the alert has no host, name or object that a mute can select", ErrInvalidMute)
 		return muteScope{}, &HintedError{Err: err, Hint: "exclude such alerts with a Filter, or use SCOM's maintenance mode"}
 	}
-	if f["scope"] == "" {
-		return scopes[0], nil
-	}
-
-	i := slices.IndexFunc(scopes, func(s muteScope) bool { return s.name == f["scope"] })
-	if i < 0 {
+	scope, found := lists.Find(scopes, func(s muteScope) bool { return f["scope"] == "" || s.name == f["scope"] })
+	if !found {
 		return muteScope{}, fmt.Errorf("%w: %q is not a choice for this alert", errBadRequest, human.Clip(f["scope"], 40))
 	}
-	return scopes[i], nil
+	return scope, nil
 }

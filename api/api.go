@@ -50,7 +50,7 @@ type Deps struct {
 	Cursors           Cursors
 	Leadership        Leadership
 	Closes            CloseSubmitter
-	Senders           SenderTracker // optional
+	Senders           SenderTracker
 	LogLevels         LogLevels
 	Records           Records
 	Actions           Actions
@@ -148,9 +148,6 @@ func New(cfg Config, deps Deps) http.Handler {
 		waitSlots:         make(chan struct{}, maxWaiting),
 		listenerSlots:     make(chan struct{}, maxListeners),
 		operatorTokenFile: cfg.OperatorTokenFile,
-	}
-	if deps.Senders == nil {
-		s.deps.Senders = nopSenderTracker{}
 	}
 	if cfg.Addresses == nil {
 		s.localAddresses = net.InterfaceAddrs

@@ -20,6 +20,7 @@ import (
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
 	"scomconnector/test/logbuf"
 )
 
@@ -71,10 +72,13 @@ func (n *node) handler(token string) http.Handler {
 		IsLeader: func() bool { return n.leads }, Gatherer: reg,
 		Settings: &n.settings, Parked: &n.parked, Leadership: &n.office, Closes: &n.closes, LogLevels: &n.levels,
 		Cursors: &n.cursors, Log: hclog.New(&hclog.LoggerOptions{Output: &n.log}),
-		Records: n, Actions: n,
+		Records: n, Actions: n, Senders: n,
 		HostNames: func() []string { return []string{"scomc1.contoso.com", "vip.contoso.com"} },
 	})
 }
+
+func (*node) RecordRejected(string, v1.CloseRefusal, []alert.ID) {}
+func (*node) RecordAccepted(string, alert.ID)                    {}
 
 func (n *node) ConfirmVanished(context.Context) (v1.Vanished, error) {
 	if !n.leads {

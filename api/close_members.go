@@ -11,6 +11,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 // jsonMember is one key and value of the body's JSON object.
@@ -66,13 +67,9 @@ const maxIgnoredKeys = 10
 // unknownKeys returns the first maxIgnoredKeys unknown keys, in their original case. A request with
 // a mistyped key is still carried out, so the response lists these keys.
 func unknownKeys(values map[string]jsonMember) []string {
-	var keys []string
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		if !isKnownKey(name) && len(keys) < maxIgnoredKeys {
-			keys = append(keys, human.Clip(withoutControls(values[name].name), 40))
-		}
-	}
-	return keys
+	unknown := slices.DeleteFunc(slices.Sorted(maps.Keys(values)), isKnownKey)
+	unknown = unknown[:min(len(unknown), maxIgnoredKeys)]
+	return lists.Map(unknown, func(name string) string { return human.Clip(withoutControls(values[name].name), 40) })
 }
 
 // isRequestKey reports whether a lower-case key is a parameter of a close request that must have a

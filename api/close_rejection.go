@@ -21,12 +21,6 @@ type SenderTracker interface {
 	RecordAccepted(address string, id alert.ID)
 }
 
-// nopSenderTracker is used if Deps.Senders is nil.
-type nopSenderTracker struct{}
-
-func (nopSenderTracker) RecordRejected(string, v1.CloseRefusal, []alert.ID) {}
-func (nopSenderTracker) RecordAccepted(string, alert.ID)                    {}
-
 // errWrongCallbackToken has the same status and hint as errNoCallbackToken.
 var errWrongCallbackToken = fmt.Errorf("%w, and the one that was sent does not match", errNoCallbackToken)
 

@@ -10,6 +10,7 @@ import (
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 // Errors of Actions.Try.
@@ -52,10 +53,7 @@ func resolveTry(status v1.Status, o *v1.TryOrder) error {
 		return fmt.Errorf(`%w: with a destination, what must be "lam"`, errBadRequest)
 	}
 
-	var names []string
-	for _, d := range status.Destinations {
-		names = append(names, d.Name)
-	}
+	names := lists.Map(status.Destinations, func(d v1.Destination) string { return d.Name })
 	if slices.Contains(names, o.Destination) { // two names may differ only in their letter case
 		return nil
 	}

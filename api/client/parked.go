@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/lists"
 )
 
 // Parked lists the parked entries, newest first.
@@ -34,9 +35,6 @@ func (c *Client) RetryParked(ctx context.Context, pipeline, key string) (v1.Park
 // parkedPath returns the URL path of a parked entry. The slashes in the pipeline's name stay
 // unescaped.
 func parkedPath(pipeline, key string) string {
-	parts := strings.Split(pipeline, "/")
-	for i := range parts {
-		parts[i] = url.PathEscape(parts[i])
-	}
+	parts := lists.Map(strings.Split(pipeline, "/"), url.PathEscape)
 	return "/api/v1/parked/" + strings.Join(parts, "/") + "/" + url.PathEscape(key)
 }

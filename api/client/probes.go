@@ -4,7 +4,10 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
+
+	"scomconnector/poller/kit/lists"
 )
 
 // Leads reports whether the node polls SCOM. It needs no token. A nil error means that the server
@@ -41,13 +44,8 @@ func (c *Client) Unready(ctx context.Context) ([]string, error) {
 		return nil, responseError(c.baseURL, resp.StatusCode, body)
 	}
 
-	var reasons []string
-	for line := range strings.Lines(string(body)) {
-		line = strings.TrimSpace(line)
-		if line != "" {
-			reasons = append(reasons, line)
-		}
-	}
+	lines := lists.Map(strings.Split(string(body), "\n"), strings.TrimSpace)
+	reasons := slices.DeleteFunc(lines, func(line string) bool { return line == "" })
 	if len(reasons) == 0 {
 		reasons = []string{"no reason was given"}
 	}

@@ -42,20 +42,16 @@ type filterLink struct {
 
 // Filters returns the links that filter the alerts by outcome.
 func (a Alerts) Filters() []filterLink {
-	var links []filterLink
-	for _, o := range []struct{ outcome, text string }{
-		{"", "All"},
-		{v1.TracedDelivered, "Delivered"},
-		{v1.TracedLate, "Delivered late"},
-		{v1.TracedWaiting, "Waiting"},
-		{v1.TracedParked, "Parked"},
-		{v1.TracedMuted, "Muted"},
-		{v1.TracedHeld, "Filtered out"},
-		{v1.TracedQuiet, "Nothing new"},
-	} {
-		links = append(links, a.filterBy("what", o.outcome, o.text))
+	return []filterLink{
+		a.filterBy("what", "", "All"),
+		a.filterBy("what", v1.TracedDelivered, "Delivered"),
+		a.filterBy("what", v1.TracedLate, "Delivered late"),
+		a.filterBy("what", v1.TracedWaiting, "Waiting"),
+		a.filterBy("what", v1.TracedParked, "Parked"),
+		a.filterBy("what", v1.TracedMuted, "Muted"),
+		a.filterBy("what", v1.TracedHeld, "Filtered out"),
+		a.filterBy("what", v1.TracedQuiet, "Nothing new"),
 	}
-	return links
 }
 
 // StateFilters returns the links that switch between all alerts and open alerts.

@@ -9,6 +9,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 const (
@@ -96,12 +97,7 @@ func (a Alerts) Table() alertTable {
 // destinationNames returns the destinations that occur in lines. Configured destinations come
 // first, in the order of the settings, and the others follow by name.
 func destinationNames(configured []v1.Pipeline, lines []v1.TracedAlert) []string {
-	var names []string
-	for i := range lines {
-		if name := outcomeOf(&lines[i]).Where; !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
+	names := lists.Unique(lists.Map(lines, func(line v1.TracedAlert) string { return outcomeOf(&line).Where }))
 	rank := func(name string) int {
 		if i := slices.IndexFunc(configured, func(p v1.Pipeline) bool {
 			return strings.HasSuffix(p.Name, "/"+name)
@@ -146,9 +142,7 @@ func (a Alerts) newAlertRow(lines []v1.TracedAlert, names []string) alertRow {
 			isPager: isPager,
 			Traced:  *line,
 		})
-		if line.Latest.LastModified.After(row.Changed) {
-			row.Changed = line.Latest.LastModified
-		}
+		row.Changed = latest(row.Changed, line.Latest.LastModified)
 		switch {
 		case strings.HasPrefix(line.Pipeline, "events/"):
 			row.State = "Event"
@@ -228,7 +222,7 @@ func groupOutcomes(lines []outcomeLine) []outcome {
 	}
 
 	// Problems stay first. Sort the other outcomes, so that they have the same order in every row.
-	problems := len(slices.DeleteFunc(slices.Clone(groups), func(o outcome) bool { return !o.isProblem }))
+	problems := lists.Count(groups, func(o outcome) bool { return o.isProblem })
 	slices.SortFunc(groups[problems:], func(a, b outcome) int { return cmp.Compare(a.Word, b.Word) })
 	return groups
 }

@@ -30,7 +30,7 @@ func NodeState(s *v1.Status, m v1.Member) string {
 
 // SCOMState returns the label of a SCOM server's state.
 func SCOMState(s *v1.Status, c v1.Console) string {
-	return serverState(c.State, c.InUse, slices.ContainsFunc(s.SCOM, func(o v1.Console) bool { return o.InUse })).Word
+	return consoleState(s, c).Word
 }
 
 // EndpointState returns the label of the state of a destination's server.

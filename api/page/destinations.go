@@ -1,19 +1,19 @@
 package page
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/lists"
 )
 
 // Destinations renders the Destinations page. values are the settings in use.
 func (p *Pages) Destinations(f Frame, hour v1.HistoryHour, values []Setting) (string, error) {
 	view := destinationsView{Frame: f, Hour: hour, Values: withNamedEntries(values)}
 	for _, r := range destinationRows(&f.Status) {
-		d := f.Destinations[slices.IndexFunc(f.Destinations, func(d v1.Destination) bool {
-			return destinationURL(d) == r.URL
-		})]
+		d, _ := lists.Find(f.Destinations, func(d v1.Destination) bool { return destinationURL(d) == r.URL })
 		servers, pipelines := f.PartsOf(d.Name)
 		view.All = append(view.All, destinationView{
 			Name:      d.Name,
@@ -53,14 +53,10 @@ func (v destinationsView) Selection(p v1.Pipeline) (selection []Setting) {
 		keys = []string{"EventFilter", "Groups", "Computers"}
 	}
 	for _, key := range keys {
-		i := slices.IndexFunc(v.Values, func(s Setting) bool {
-			return s.Key == key && s.Entry == "Destinations["+p.Destination()+"]"
-		})
-		if i < 0 {
-			i = slices.IndexFunc(v.Values, func(s Setting) bool { return s.Key == key && s.Entry == "" })
-		}
-		if i >= 0 && v.Values[i].Text != "" && v.Values[i].Text != "[]" {
-			selection = append(selection, v.Values[i])
+		own, _ := lists.Find(v.Values, func(s Setting) bool { return s.Key == key && s.Entry == "Destinations["+p.Destination()+"]" })
+		shared, _ := lists.Find(v.Values, func(s Setting) bool { return s.Key == key && s.Entry == "" })
+		if s := cmp.Or(own, shared); s.Text != "" && s.Text != "[]" {
+			selection = append(selection, s)
 		}
 	}
 	return selection
@@ -116,9 +112,7 @@ func (v destinationsView) LeaderURL() string {
 
 // FilteringPipelines returns the pipelines whose Filter has evaluated at least one alert.
 func (v destinationsView) FilteringPipelines() []v1.Pipeline {
-	return slices.DeleteFunc(slices.Clone(v.Pipelines), func(p v1.Pipeline) bool {
-		return p.Filter.Held+p.Filter.Passed == 0
-	})
+	return lists.Filter(v.Pipelines, func(p v1.Pipeline) bool { return p.Filter.Held+p.Filter.Passed > 0 })
 }
 
 // DestinationOf returns the display name of a pipeline's destination, with a suffix if the pipeline

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"fmt"
 	"html/template"
 	"maps"
@@ -47,7 +48,7 @@ func templateFuncs(c *clock) template.FuncMap {
 		"brief":     ClipError,
 		"level":     levelText,
 		"levelSign": levelIcon,
-		"icon":      favicon,
+		"icon":      func(l v1.Level) template.URL { return cmp.Or(favicons[l], favicons[v1.Stopped]) },
 
 		"deref":    func(n *int) int { return *n },
 		"fateSign": outcomeIcon,
@@ -134,11 +135,4 @@ var favicons = map[v1.Level]template.URL{
 	v1.OK:       "data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'%3E%3Ccircle cx='8' cy='8' r='7' fill='%231a7f37'/%3E%3C/svg%3E",
 	v1.Degraded: "data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'%3E%3Cpath d='M8 1 15 14H1z' fill='%23bf8700'/%3E%3C/svg%3E",
 	v1.Stopped:  "data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'%3E%3Crect x='1' y='1' width='14' height='14' fill='%23cf222e'/%3E%3C/svg%3E",
-}
-
-func favicon(l v1.Level) template.URL {
-	if u, ok := favicons[l]; ok {
-		return u
-	}
-	return favicons[v1.Stopped]
 }

@@ -9,6 +9,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 // overviewView is the data for overview.html.
@@ -46,18 +47,11 @@ func newCard(rows []statusRow, moreURL string) card {
 	}
 
 	rows = sortWorstFirst(rows)
-	var words []string
-	counts := map[string]int{}
-	for _, r := range rows[maxCardRows:] {
-		word := strings.ToLower(r.Word[:1]) + r.Word[1:]
-		counts[word]++
-		if counts[word] == 1 {
-			words = append(words, word)
-		}
-	}
+	all := lists.Map(rows[maxCardRows:], func(r statusRow) string { return strings.ToLower(r.Word[:1]) + r.Word[1:] })
+	words := lists.Unique(all)
 	if len(words) > 1 {
 		for i, word := range words {
-			words[i] = human.Number(counts[word]) + " " + word
+			words[i] = human.Number(lists.Count(all, func(w string) bool { return w == word })) + " " + word
 		}
 	}
 	return card{

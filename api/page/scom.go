@@ -2,7 +2,6 @@ package page
 
 import (
 	"cmp"
-	"slices"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
@@ -18,7 +17,7 @@ type scomView struct{ Frame }
 
 // ServerState returns a SCOM server's state, as the Overview shows it.
 func (v scomView) ServerState(c v1.Console) state {
-	return serverState(c.State, c.InUse, slices.ContainsFunc(v.SCOM, func(c v1.Console) bool { return c.InUse }))
+	return consoleState(&v.Status, c)
 }
 
 // Requested returns a completed close request's change in a few words.

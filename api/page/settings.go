@@ -8,6 +8,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 // Settings is the content of the Settings page. The caller must have masked the secrets in all
@@ -105,13 +106,12 @@ func (s Settings) Changes(version uint64) string {
 			if !slices.ContainsFunc(others, func(o Setting) bool { return o.Entry == v.Entry }) {
 				name = v.Entry + newEntrySuffix
 			}
-			if !slices.Contains(names, name) {
-				names = append(names, name)
-			}
+			names = append(names, name)
 		}
 	}
 	addDifferences(after, before, " (added)")
 	addDifferences(before, after, " (removed)")
+	names = lists.Unique(names)
 
 	switch {
 	case len(names) == 0:

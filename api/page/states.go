@@ -77,11 +77,14 @@ func serverState(reported string, inUse, anotherInUse bool) state {
 	return stateUnknown
 }
 
+func consoleState(s *v1.Status, c v1.Console) state {
+	return serverState(c.State, c.InUse, slices.ContainsFunc(s.SCOM, func(o v1.Console) bool { return o.InUse }))
+}
+
 func scomRows(s *v1.Status) []statusRow {
-	anyInUse := slices.ContainsFunc(s.SCOM, func(c v1.Console) bool { return c.InUse })
 	var rows []statusRow
 	for _, c := range s.SCOM {
-		row := statusRow{Name: c.Name, URL: "/scom", state: serverState(c.State, c.InUse, anyInUse)}
+		row := statusRow{Name: c.Name, URL: "/scom", state: consoleState(s, c)}
 		switch {
 		case row.state == stateDown:
 			row.Detail = cmp.Or(c.Brief, c.LastError)
