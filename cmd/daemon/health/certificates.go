@@ -10,6 +10,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/wording"
 )
 
@@ -31,10 +32,7 @@ type Certificate struct {
 
 // certificates returns this node's certificates and unreadable files in their API form.
 func (in *Snapshot) certificates() []v1.Certificate {
-	out := make([]v1.Certificate, 0, len(in.Certificates)+len(in.CertificateErrors))
-	for _, f := range in.CertificateErrors {
-		out = append(out, v1.Certificate{Fault: f})
-	}
+	out := lists.Map(in.CertificateErrors, func(f string) v1.Certificate { return v1.Certificate{Fault: f} })
 	for _, c := range in.Certificates {
 		out = append(out, v1.Certificate{Name: c.Source, Ends: c.ExpiresAt})
 	}

@@ -1,11 +1,11 @@
 package health
 
 import (
-	"slices"
 	"strings"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/wording"
 )
 
@@ -55,11 +55,10 @@ func closeFindings(s *v1.Status, in verdictInput) []finding {
 
 // senderFindings reports the latest sender of close requests that lacks the right token.
 func (in *Snapshot) senderFindings(hasLAM bool) []finding {
-	i := slices.IndexFunc(in.RejectedSenders, func(s v1.RefusedSender) bool { return s.Blocked })
-	if i < 0 {
+	s, found := lists.Find(in.RejectedSenders, func(s v1.RefusedSender) bool { return s.Blocked })
+	if !found {
 		return nil
 	}
-	s := in.RejectedSenders[i]
 	f := minorFinding(Key{Cause: alert.CauseSenderBlocked})
 	f.alsoWarning = true
 	facts := wording.Facts{Server: s.Address, Count: s.Count, Detail: s.Cause.Words(), Node: s.Node}
@@ -76,10 +75,7 @@ func (in *Snapshot) lostCloseFindings() []finding {
 	if len(in.LostCloses) == 0 {
 		return nil
 	}
-	var latest []string
-	for _, id := range in.LostCloses[:min(3, len(in.LostCloses))] {
-		latest = append(latest, id.String())
-	}
+	latest := lists.Map(in.LostCloses[:min(3, len(in.LostCloses))], alert.ID.String)
 	f := minorFinding(Key{Cause: alert.CauseClosesLost})
 	f.alsoWarning = true
 	return []finding{f.withWording(wording.Facts{Count: len(in.LostCloses), Detail: strings.Join(latest, ", ")})}

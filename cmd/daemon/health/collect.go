@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/pipeline"
 )
@@ -133,18 +135,9 @@ func (m *Monitor) expectsLeader(view cluster.View) bool {
 
 // addURLLogField adds the URL of the finding's server to its log fields.
 func (f *finding) addURLLogField(s *v1.Status) {
-	url := ""
-	for _, c := range s.SCOM {
-		if f.Area == AreaSCOM && c.Name == f.server {
-			url = c.URL
-		}
-	}
-	for _, l := range s.LAMs {
-		if f.Area == AreaDestination && l.Name == f.server {
-			url = l.URL
-		}
-	}
-	if url != "" {
+	console, _ := lists.Find(s.SCOM, func(c v1.Console) bool { return f.Area == AreaSCOM && c.Name == f.server })
+	endpoint, _ := lists.Find(s.LAMs, func(l v1.LAM) bool { return f.Area == AreaDestination && l.Name == f.server })
+	if url := cmp.Or(console.URL, endpoint.URL); url != "" {
 		f.logFields = append([]any{"url", url}, f.logFields...)
 	}
 }

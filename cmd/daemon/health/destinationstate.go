@@ -9,19 +9,17 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/pipeline"
 )
 
 // EvaluateDestinations derives each destination's state from the rest of the status, including the
 // verdict.
 func EvaluateDestinations(s *v1.Status) []v1.Destination {
-	names := slices.Concat(mapSlice(s.LAMs, func(l v1.LAM) string { return l.Destination }),
-		mapSlice(s.Pipelines, v1.Pipeline.Destination))
-	all := []v1.Destination{}
-	for i, name := range names {
-		if slices.Contains(names[:i], name) {
-			continue
-		}
+	names := slices.Concat(lists.Map(s.LAMs, func(l v1.LAM) string { return l.Destination }),
+		lists.Map(s.Pipelines, v1.Pipeline.Destination))
+	var all []v1.Destination
+	for _, name := range lists.Unique(names) {
 		d := v1.Destination{Name: name}
 		servers, pipelines := s.PartsOf(name)
 		if len(servers) > 0 {

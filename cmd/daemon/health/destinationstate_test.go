@@ -9,6 +9,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/pipeline"
 )
 
@@ -107,7 +108,7 @@ func TestADestinationIsRetryingEvenIfAnotherFillsTheListOfRejectedAlerts(t *test
 	s := leader.Status(node("a", rejected(names[0], maxListedEntries, time.Hour), rejected(names[1], 1, time.Minute)))
 	standby.SetLeaderReport("a", leader.Report(s))
 	for _, s := range []v1.Status{s, standby.Status(node("b"))} {
-		if got := mapSlice(s.Destinations, func(d v1.Destination) string { return d.State }); !slices.Equal(got, []string{"Retrying", "Retrying"}) {
+		if got := lists.Map(s.Destinations, func(d v1.Destination) string { return d.State }); !slices.Equal(got, []string{"Retrying", "Retrying"}) {
 			t.Errorf("node %s: got %q, want both retrying", s.Node, got)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/pipeline"
 )
@@ -20,26 +21,17 @@ import (
 // delivering, from the pipelines of events. If only events are polled, their pipelines are the main
 // ones.
 func splitByStream(all []pipeline.Status) (main, events []pipeline.Status) {
-	for _, p := range all {
-		if p.Stream == pipeline.StreamEvents {
-			events = append(events, p)
-		} else {
-			main = append(main, p)
-		}
-	}
+	main = lists.Filter(all, func(p pipeline.Status) bool { return p.Stream != pipeline.StreamEvents })
 	if len(main) == 0 {
-		return events, nil
+		return all, nil
 	}
-	return main, events
+	return main, lists.Filter(all, func(p pipeline.Status) bool { return p.Stream == pipeline.StreamEvents })
 }
 
 // mainPipelines returns the running main pipelines, as splitByStream defines them.
 func (in *Snapshot) mainPipelines() []Pipeline {
-	ofEvents := func(p Pipeline) bool { return p.Stream == pipeline.StreamEvents }
-	if slices.ContainsFunc(in.Pipelines, ofEvents) {
-		if main := slices.DeleteFunc(slices.Clone(in.Pipelines), ofEvents); len(main) > 0 {
-			return main
-		}
+	if main := lists.Filter(in.Pipelines, func(p Pipeline) bool { return p.Stream != pipeline.StreamEvents }); len(main) > 0 {
+		return main
 	}
 	return in.Pipelines
 }
@@ -55,10 +47,8 @@ func destinationOf(pipeline string) string {
 func eventFindings(events, alerts []pipeline.Status) []finding {
 	var out []finding
 	for _, p := range events {
-		alertsAlsoDown := slices.ContainsFunc(alerts, func(a pipeline.Status) bool {
-			return destinationOf(a.Name) == destinationOf(p.Name) && a.Faults.Destination().IsActive()
-		})
-		if p.Faults.Destination().IsActive() && !alertsAlsoDown {
+		ofAlerts, hasAlerts := lists.Find(alerts, func(a pipeline.Status) bool { return destinationOf(a.Name) == destinationOf(p.Name) })
+		if p.Faults.Destination().IsActive() && !ofAlerts.Faults.Destination().IsActive() {
 			f := destinationDownFinding(p)
 			f.Cause = alert.CauseEventsUndelivered
 			f.level = v1.Degraded
@@ -66,9 +56,7 @@ func eventFindings(events, alerts []pipeline.Status) []finding {
 			out = append(out, f.withWording(wording.Facts{Detail: human.Sentence(f.text)}))
 		}
 
-		if !slices.ContainsFunc(alerts, func(a pipeline.Status) bool {
-			return destinationOf(a.Name) == destinationOf(p.Name)
-		}) {
+		if !hasAlerts {
 			out = append(out, missingGroupFindings(p)...)
 		}
 

@@ -9,6 +9,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/wording"
 )
 
@@ -54,13 +55,10 @@ func spareFindings(s *v1.Status, endpoints []Endpoint) []finding {
 		f := minorFinding(Key{Area: AreaDestination, Cause: alert.CauseSpareEndpointDown, Subject: l.Name})
 		f.server = l.Name
 		f.destination = lamDestinationLabel(l.Destination)
-		if i := slices.IndexFunc(endpoints, func(o Endpoint) bool {
-			return o.Destination == l.Destination && o.Name == l.Name
-		}); i >= 0 {
-			f.reason = endpoints[i].Cause
-			f.httpStatus = endpoints[i].HTTPStatus
-			f.logFields = responseLogFields(endpoints[i].ResponseText)
-		}
+		e, _ := lists.Find(endpoints, func(o Endpoint) bool { return o.Destination == l.Destination && o.Name == l.Name })
+		f.reason = e.Cause
+		f.httpStatus = e.HTTPStatus
+		f.logFields = responseLogFields(e.ResponseText)
 		out = append(out,
 			f.withWording(wording.Facts{Time: clockTime(l.LastFailed), Detail: l.Brief, Answer: l.LastError, Advice: l.Do}))
 	}

@@ -4,6 +4,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/wording"
 )
 
@@ -22,7 +23,7 @@ func (in *Snapshot) membershipFindings() []finding {
 	var out []finding
 	add := func(cause alert.Cause, subject string, others []string) {
 		self, _ := in.View.Member(in.View.NodeID)
-		listed := human.List(mapSlice(in.Node.Members, cluster.Member.Label), "and")
+		listed := human.List(lists.Map(in.Node.Members, cluster.Member.Label), "and")
 		facts := wording.Facts{
 			Subject: subject,
 			Node:    self.Label(),

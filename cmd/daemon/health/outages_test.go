@@ -8,6 +8,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/ledger"
@@ -45,7 +46,7 @@ func TestAStoredOutageIsShownUntilAPipelineOrTheLeaderReports(t *testing.T) {
 func TestASlowFirstPollBecomesAnOutage(t *testing.T) {
 	for waited, want := range map[time.Duration][]v1.Level{0: {}, gracePeriod: {v1.Degraded}, maxFirstPollTime: {v1.Stopped}} {
 		p := pipeline.Status{Name: "alerts/default", Filter: pipeline.FilterCounts{Since: time.Now().Add(-waited)}}
-		if got := mapSlice(firstPollFindings(p, time.Time{}), func(f finding) v1.Level { return f.level }); !slices.Equal(got, want) {
+		if got := lists.Map(firstPollFindings(p, time.Time{}), func(f finding) v1.Level { return f.level }); !slices.Equal(got, want) {
 			t.Errorf("after %v: got %v, want %v", waited, got, want)
 		}
 		p.LastPoll = time.Now()

@@ -9,6 +9,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/wording"
 )
 
@@ -35,10 +36,7 @@ func ParkedEntries(
 		}
 	}
 	slices.SortStableFunc(all, func(a, b entry) int { return b.At.Compare(a.At) })
-	newest = []v1.ParkedEntry{}
-	for _, e := range all[:min(len(all), limit)] {
-		newest = append(newest, ParkedEntry(e.pipeline, e.Parked, titles))
-	}
+	newest = lists.Map(all[:min(len(all), limit)], func(e entry) v1.ParkedEntry { return ParkedEntry(e.pipeline, e.Parked, titles) })
 	return newest, len(all)
 }
 
@@ -117,11 +115,7 @@ func countRetriedAlerts(s v1.SetAside) int {
 	if len(s.Oldest) == maxListedEntries {
 		return s.Count
 	}
-	ids := map[string]bool{}
-	for _, r := range s.Oldest {
-		ids[r.Alert] = true
-	}
-	return len(ids)
+	return len(lists.Unique(lists.Map(s.Oldest, func(r v1.RefusedAlert) string { return r.Alert })))
 }
 
 // countParkedAlerts counts each parked alert once. A row without an ID counts by its key.

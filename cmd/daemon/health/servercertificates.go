@@ -8,6 +8,7 @@ import (
 
 	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/kit/wording"
 )
@@ -47,11 +48,9 @@ func (in *Snapshot) ServerCertificates() []ServerCertificate {
 		}
 	}
 
-	var all []ServerCertificate
-	for _, server := range slices.Sorted(maps.Keys(byServer)) {
-		all = append(all, ServerCertificate{Server: server, Expiry: byServer[server]})
-	}
-	return all
+	return lists.Map(slices.Sorted(maps.Keys(byServer)), func(server string) ServerCertificate {
+		return ServerCertificate{Server: server, Expiry: byServer[server]}
+	})
 }
 
 func (s ServerCertificate) expiryText(now time.Time) string {
@@ -62,9 +61,7 @@ func (s ServerCertificate) expiryText(now time.Time) string {
 // kinds that may be open. Such an alarm stays open until a handshake has shown the renewal, or the
 // server is removed from the settings.
 func ServerCertificateAlarms(servers []ServerCertificate, raised []string, now time.Time) (all []alarms.Alarm) {
-	open := slices.DeleteFunc(slices.Clone(raised), func(kind string) bool {
-		return !strings.HasPrefix(kind, serverCertKindPrefix)
-	})
+	open := lists.Filter(raised, func(kind string) bool { return strings.HasPrefix(kind, serverCertKindPrefix) })
 	staysOpen := map[string]bool{}
 	for _, s := range servers {
 		name := strings.ReplaceAll(s.Server, " ", "-")

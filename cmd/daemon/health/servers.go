@@ -15,9 +15,7 @@ import (
 
 // servers lists the consoles and the destinations' endpoints. Their state is "unknown" unless this
 // node uses them.
-func (in *Snapshot) servers() ([]v1.Console, []v1.LAM) {
-	consoles := []v1.Console{}
-	lams := []v1.LAM{}
+func (in *Snapshot) servers() (consoles []v1.Console, lams []v1.LAM) {
 	if in.Settings == nil {
 		return consoles, lams
 	}

@@ -1,9 +1,8 @@
 package health
 
 import (
-	"slices"
-
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/syncback"
 )
 
@@ -11,10 +10,8 @@ import (
 const maxListedEnded = 20
 
 func apiSyncBack(s syncback.Status) v1.SyncBack {
-	undecided := slices.DeleteFunc(slices.Clone(s.Ended), func(d syncback.Difference) bool {
-		return !d.Cause.NeedsDecision()
-	})
-	others := slices.DeleteFunc(slices.Clone(s.Ended), func(d syncback.Difference) bool { return d.Cause.NeedsDecision() })
+	undecided := lists.Filter(s.Ended, func(d syncback.Difference) bool { return d.Cause.NeedsDecision() })
+	others := lists.Filter(s.Ended, func(d syncback.Difference) bool { return !d.Cause.NeedsDecision() })
 	b := v1.SyncBack{
 		Destination: s.Destination, Fault: s.Fault, Compared: s.Compared, Uncompared: s.Uncompared, Unmatched: s.Unmatched,
 		Ended: len(s.Ended), Undecided: len(undecided), SampleKeys: s.SampleKeys,
