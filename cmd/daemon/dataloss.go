@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -73,10 +74,7 @@ func (d *dataLoss) recordIfLost() error {
 
 // lostAt returns when a loss was found, or the zero time if none waits for confirmation.
 func (d *dataLoss) lostAt() time.Time {
-	if at := d.foundAt.Load(); at != nil {
-		return *at
-	}
-	return time.Time{}
+	return *cmp.Or(d.foundAt.Load(), &time.Time{})
 }
 
 // confirm ends the report of a loss, and reports whether there was one.

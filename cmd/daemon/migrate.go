@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -18,6 +17,7 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/settings/preflight"
+	"scomconnector/poller/kit/lists"
 )
 
 // Migration moves a stopped cluster's state from one backend to the other.
@@ -159,9 +159,7 @@ func (m Migration) toRaft(ctx context.Context) (MigrationSummary, error) {
 // etcdConfig returns the etcd configuration without the witness, which etcd makes unnecessary.
 func (m Migration) etcdConfig() etcdnode.Config {
 	cfg := preflight.EtcdConfig(m.Node, m.Version)
-	cfg.Members = slices.DeleteFunc(slices.Clone(cfg.Members), func(o cluster.Member) bool {
-		return o.Role == cluster.Witness
-	})
+	cfg.Members = lists.Filter(cfg.Members, func(o cluster.Member) bool { return o.Role != cluster.Witness })
 	return cfg
 }
 

@@ -69,15 +69,15 @@ func (n *node) newHTTPServer(handler http.Handler) (*http.Server, error) {
 	return server, nil
 }
 
-// listen returns given, or else listens on address. key names the setting in the error.
-func listen(ctx context.Context, given net.Listener, address, key string) (net.Listener, error) {
+// listen returns given, or else listens on address.
+func listen(ctx context.Context, given net.Listener, address string) (net.Listener, error) {
 	if given != nil {
 		return given, nil
 	}
 	var lc net.ListenConfig
 	ln, err := lc.Listen(ctx, "tcp", address)
 	if err != nil {
-		return nil, fmt.Errorf("%s %s cannot be used: %w", key, address, err)
+		return nil, fmt.Errorf("ListenAddress %s cannot be used: %w", address, err)
 	}
 	return ln, nil
 }

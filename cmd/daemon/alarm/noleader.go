@@ -1,6 +1,7 @@
 package alarm
 
 import (
+	"cmp"
 	"time"
 
 	"scomconnector/cluster"
@@ -97,8 +98,6 @@ func (w *Watcher) observeNoLeader(view cluster.View) time.Duration {
 		o.leaderlessSince = time.Now()
 		o.reason, _ = health.ExplainNoLeader(view)
 	}
-	if o.since.IsZero() {
-		o.since = o.leaderlessSince
-	}
+	o.since = cmp.Or(o.since, o.leaderlessSince)
 	return time.Since(o.since)
 }

@@ -12,6 +12,7 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/source"
@@ -132,10 +133,8 @@ func (c *clientSet) specOf(pipeline string) *pipelineSpec {
 	if c == nil {
 		return nil
 	}
-	if i := slices.IndexFunc(c.specs, func(spec *pipelineSpec) bool { return spec.name == pipeline }); i >= 0 {
-		return c.specs[i]
-	}
-	return nil
+	spec, _ := lists.Find(c.specs, func(spec *pipelineSpec) bool { return spec.name == pipeline })
+	return spec
 }
 
 // hasChangedSecret reports whether a secret has changed since the set was created. While one secret
@@ -269,12 +268,6 @@ func PipelineConfig(cfg *settings.Cluster, d settings.Destination, batchBytes in
 	return c
 }
 
-// compileNormaliser compiles the Normaliser that turns a pipeline's alerts into events. group is the
-// name of the management group (the SCOM installation).
-func (c *clientSet) compileNormaliser(r *Runner, group string, spec *pipelineSpec) (*normalise.Normaliser, error) {
-	return normalise.Compile(c.encoderConfig(r, group, spec))
-}
-
 // encoderConfig returns the EventConfig of a pipeline, in which an event must fit into one batch.
 func (c *clientSet) encoderConfig(r *Runner, group string, spec *pipelineSpec) normalise.Config {
 	// One byte of the batch is reserved for the comma after the event.
@@ -322,10 +315,7 @@ func (c *clientSet) agreeOnManagementGroup(
 		if err != nil {
 			return "", err
 		}
-		want = name
-		if want == "" {
-			want = c.cfg.FallbackManagementGroup()
-		}
+		want = cmp.Or(name, c.cfg.FallbackManagementGroup())
 	}
 	if want == known {
 		return known, nil

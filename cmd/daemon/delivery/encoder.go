@@ -35,7 +35,10 @@ type pipelineEncoder struct {
 }
 
 func (c *clientSet) newEncoder(r *Runner, term cluster.Term, spec *pipelineSpec) (*pipelineEncoder, error) {
-	early, err := c.compileNormaliser(r, r.state.ManagementGroup(), spec)
+	compile := func(group string) (*normalise.Normaliser, error) {
+		return normalise.Compile(c.encoderConfig(r, group, spec))
+	}
+	early, err := compile(r.state.ManagementGroup())
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +57,7 @@ func (c *clientSet) newEncoder(r *Runner, term cluster.Term, spec *pipelineSpec)
 		agreeOnGroup: func(ctx context.Context) (string, error) {
 			return c.agreeOnManagementGroup(ctx, term.Propose, r.state)
 		},
-		compile: func(group string) (*normalise.Normaliser, error) { return c.compileNormaliser(r, group, spec) },
+		compile: compile,
 	}, nil
 }
 

@@ -95,20 +95,11 @@ func (l *termLedger) ParkedEntry(key alert.ID) (pipeline.ParkedEntry, bool) {
 	if !ok {
 		return pipeline.ParkedEntry{}, false
 	}
-	payload, err := state.Inflate(e.Payload)
-	if err != nil {
-		payload = nil // the poller then reports that the entry cannot be sent
+	var err error
+	if e.Payload, err = state.Inflate(e.Payload); err != nil {
+		e.Payload = nil // the poller then reports that the entry cannot be sent
 	}
-	return pipeline.ParkedEntry{
-		Key:          e.Key,
-		Version:      e.Version,
-		At:           e.At,
-		Reason:       e.Reason,
-		Endpoint:     e.Endpoint,
-		Status:       e.Status,
-		ResponseText: e.ResponseText,
-		Payload:      payload,
-	}, true
+	return pipeline.ParkedEntry(e), true
 }
 
 // Unpark removes the parked entries (undeliverable events, set aside for an operator) that are
@@ -158,16 +149,8 @@ func (l *termLedger) Commit(ctx context.Context, c pipeline.Commit) error {
 		if err != nil {
 			return err
 		}
-		op.Parked = append(op.Parked, state.Parked{
-			Key:          p.Key,
-			Version:      p.Version,
-			At:           p.At,
-			Reason:       p.Reason,
-			Endpoint:     p.Endpoint,
-			Status:       p.Status,
-			ResponseText: p.ResponseText,
-			Payload:      packed,
-		})
+		p.Payload = packed
+		op.Parked = append(op.Parked, state.Parked(p))
 	}
 
 	pieces, err := state.SplitCommit(l.term.Token, op)

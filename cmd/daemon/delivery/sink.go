@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/pipeline"
 )
 
@@ -40,12 +41,7 @@ func (s *observedSink) Publish(ctx context.Context, batch []alert.Event, o alert
 }
 
 func (s *observedSink) logPost(batch []alert.Event, d alert.Delivery, took time.Duration) {
-	accepted := 0
-	for _, v := range d.Results {
-		if v == alert.EventAccepted {
-			accepted++
-		}
-	}
+	accepted := lists.Count(d.Results, func(v alert.EventResult) bool { return v == alert.EventAccepted })
 	args := []any{"events", len(batch), "accepted", accepted, "refused", len(d.Rejections), "took", took.Round(time.Millisecond).String()}
 	if d.Err != nil {
 		args = append(args, "lam", d.Err.Endpoint, "error", d.Err.Err)

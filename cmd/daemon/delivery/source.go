@@ -2,12 +2,14 @@ package delivery
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/share"
@@ -38,11 +40,7 @@ func (c *clientSet) newSource(r *Runner, spec *pipelineSpec, encoder *pipelineEn
 // pipelines. Pipelines share queries if they have the same selectionKey and the same SCOM client.
 func (c *clientSet) shareConfig(spec *pipelineSpec, encoder *pipelineEncoder) share.Config {
 	s := share.Config{Selection: fmt.Sprintf("%p %s", c.scom, spec.selectionKey()), Prepare: encoder.prepare}
-	for _, other := range c.specs {
-		if other.selectionKey() == spec.selectionKey() {
-			s.Members++
-		}
-	}
+	s.Members = lists.Count(c.specs, func(other *pipelineSpec) bool { return other.selectionKey() == spec.selectionKey() })
 	return s
 }
 
@@ -59,18 +57,18 @@ const traceListTimeout = 2 * time.Second
 // AlertSource returns a source of SCOM's alerts for an operator's query. It resolves the alerts'
 // hosts as the pipelines do. It fails in the same cases as Runner.SCOMClient.
 func (r *Runner) AlertSource() (pipeline.Source, error) {
-	clients, err := r.readableClientSet()
+	session, err := r.Session()
 	if err != nil {
 		return nil, err
 	}
-	return source.Hosts{Source: clients.scom, Lists: clients.computers, ListTimeout: traceListTimeout}, nil
+	return source.Hosts{Source: session.SCOM, Lists: session.Computers, ListTimeout: traceListTimeout}, nil
 }
 
 // HasComputer reports whether any name in SCOM's list of computers matches. It is false if the list
 // cannot be read.
 func (r *Runner) HasComputer(ctx context.Context, matches func(name string) bool) bool {
-	clients, err := r.readableClientSet()
-	return err == nil && clients.computers.HasMatch(ctx, matches)
+	session, err := r.Session()
+	return err == nil && session.Computers.HasMatch(ctx, matches)
 }
 
 // Session is the leader's connection to SCOM, with all else that a preview reads from the leader.
@@ -83,11 +81,11 @@ type Session struct {
 	State      *state.State
 }
 
-// Session returns the leader's session. It fails in the same cases as Runner.SCOMClient.
+// Session returns the leader's session. It fails unless this node leads and may query SCOM.
 func (r *Runner) Session() (Session, error) {
-	clients, err := r.readableClientSet()
-	if err != nil {
-		return Session{}, err
+	clients := r.currentClientSet()
+	if clients == nil || !r.Cluster.View().Leading {
+		return Session{}, errors.New("no node is polling SCOM at the moment")
 	}
 	return Session{
 		SCOM:       clients.scom,

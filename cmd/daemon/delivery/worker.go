@@ -77,32 +77,32 @@ func (w *worker) release() {
 func (s *supervisor) initPipeline(w *worker, clients *clientSet) error {
 	r := s.Runner
 	spec := w.spec
-	pipelineRecorder := r.Recorder.ForPipeline(spec.destination, clients.version)
+	w.recorder = r.Recorder.ForPipeline(spec.destination, clients.version)
 	encoder, err := clients.newEncoder(r, s.term, spec)
 	if err != nil {
 		return err
 	}
-	filtered := &recentFiltered{encoder: encoder, recorder: pipelineRecorder}
+	w.filtered = &recentFiltered{encoder: encoder, recorder: w.recorder}
 	source := clients.newSource(r, spec, encoder)
 	if !spec.isEventStream() {
 		source.onResponse = func() { s.writer.Load().Wake() }
 	}
-	sink := &observedSink{
-		Sink: pipelineRecorder.WrapSink(spec.destClient.Tracked()),
+	w.sink = &observedSink{
+		Sink: w.recorder.WrapSink(spec.destClient.Tracked()),
 		log:  r.Log.Named("send").With("pipeline", spec.name),
 	}
 	ledger := newLedger(s.term, r.state, spec.name)
 
 	deps := pipeline.Deps{
 		Source:  source,
-		Sink:    sink,
+		Sink:    w.sink,
 		Encoder: encoder,
 		Ledger:  ledger,
 		SendRequests: sendRequests{
 			termLedger: ledger,
-			recorder:   pipelineRecorder,
+			recorder:   w.recorder,
 		},
-		Record:         pipelineRecorder.Record(),
+		Record:         w.recorder.Record(),
 		Log:            r.Log.Named("poller"),
 		Metrics:        r.pollerMetrics,
 		Pace:           spec.destClient.Pace(),
@@ -111,7 +111,7 @@ func (s *supervisor) initPipeline(w *worker, clients *clientSet) error {
 		WorkflowNeeds:  encoder.earlyNormaliser.Needs(),
 		Workflows:      clients.scom,
 		StrictFilter:   encoder.surelyWants,
-		OnFiltered:     filtered.onFiltered,
+		OnFiltered:     w.filtered.onFiltered,
 		Alarms:         func() []alarms.Alarm { return r.sharedAlarms(clients, spec.name) },
 		OrphanedAlarms: func() []string { return r.orphanedAlarms(clients, spec) },
 		Connection:     spec.connection,
@@ -159,9 +159,6 @@ func (s *supervisor) initPipeline(w *worker, clients *clientSet) error {
 	}
 	w.pipeline = pipeline.New(cfg, deps)
 	w.encoder = encoder
-	w.filtered = filtered
-	w.sink = sink
-	w.recorder = pipelineRecorder
 	w.run = w.pipeline.Run
 	w.drain = w.pipeline.Drain
 	r.Health.OnPipelineStart(spec.name)

@@ -13,6 +13,7 @@ import (
 	"scomconnector/cmd/daemon/trace"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/syncback"
 	"scomconnector/poller/writeback"
@@ -95,32 +96,25 @@ type outbox struct {
 
 // Waiting returns up to limit requests that are not completed, oldest first.
 func (o outbox) Waiting(limit int) []writeback.Request {
-	return toWritebackRequests(o.state.Outbox(limit))
+	return lists.Map(o.state.Outbox(limit), toWritebackRequest)
 }
 
 // Changed returns a channel that is signalled when there may be new requests.
 func (o outbox) Changed() <-chan struct{} { return o.changed }
 
-func toWritebackRequests(waiting []state.CloseRequest) []writeback.Request {
-	out := make([]writeback.Request, 0, len(waiting))
-	for _, r := range waiting {
-		c := writeback.Request{
-			ID:           r.ID,
-			Alert:        r.Alert,
-			State:        r.State,
-			KeepState:    r.KeepState,
-			Comment:      r.Comment,
-			At:           r.At,
-			InDoubt:      r.InDoubt,
-			SeenModified: r.SeenModified,
-		}
-		c.Conditional = syncback.IsRequestID(r.ID)
-		for _, f := range r.Fields {
-			c.Fields = append(c.Fields, alert.Field{Name: f.Name, Value: f.Value})
-		}
-		out = append(out, c)
+func toWritebackRequest(r state.CloseRequest) writeback.Request {
+	return writeback.Request{
+		ID:           r.ID,
+		Alert:        r.Alert,
+		State:        r.State,
+		KeepState:    r.KeepState,
+		Fields:       lists.Map(r.Fields, func(f state.Field) alert.Field { return alert.Field(f) }),
+		Comment:      r.Comment,
+		At:           r.At,
+		InDoubt:      r.InDoubt,
+		SeenModified: r.SeenModified,
+		Conditional:  syncback.IsRequestID(r.ID),
 	}
-	return out
 }
 
 // storedOutcomes maps the writeback's outcomes to those of the replicated state.
@@ -185,15 +179,10 @@ type parkedRequests struct {
 }
 
 // List returns all parked close requests.
-func (p parkedRequests) List() (all []writeback.ParkedRequest) {
-	for _, q := range p.state.ParkedRequests() {
-		all = append(all, writeback.ParkedRequest{
-			Request:    toWritebackRequests([]state.CloseRequest{q.Request})[0],
-			RejectedAt: q.At,
-			Reason:     q.Reason,
-		})
-	}
-	return all
+func (p parkedRequests) List() []writeback.ParkedRequest {
+	return lists.Map(p.state.ParkedRequests(), func(q state.ParkedRequest) writeback.ParkedRequest {
+		return writeback.ParkedRequest{Request: toWritebackRequest(q.Request), RejectedAt: q.At, Reason: q.Reason}
+	})
 }
 
 // Discard removes the parked close requests with these IDs.

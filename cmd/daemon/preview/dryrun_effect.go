@@ -65,7 +65,7 @@ func (r *DryRun) newEffectCounter(ctx context.Context, d settings.Destination) (
 	mutes := r.triedMutes.ForDestination(d.Name, r.triedVersion)
 	moves := d.DropsDuplicates() && !d.SameReceiver(from.Destination)
 	e = &effectCounter{
-		forecast:   delivery.NewForecast(r.state, from.Pipeline, cfg, t.Filter(), mutes),
+		forecast:   delivery.NewForecast(r.state, from.Pipeline, cfg, t.proposed, mutes),
 		trial:      t,
 		resendsAll: cfg.LifeCycle.NeedsRefresh || moves,
 	}
@@ -75,10 +75,10 @@ func (r *DryRun) newEffectCounter(ctx context.Context, d settings.Destination) (
 		e.missedStateChanges = delivery.PipelineConfig(from.LastSettings, from.Destination, 0).Changes == decide.ChangesOpenClose &&
 			cfg.Changes != decide.ChangesOpenClose
 	}
-	if filter, inUse := t.FilterInUse(); inUse && !e.lacksAllAlerts {
+	if t.current != nil && !e.lacksAllAlerts {
 		cfgInUse := delivery.PipelineConfig(from.LastSettings, from.Destination, 0)
 		mutesInUse := r.mutesInUse.ForDestination(from.Destination.Name, r.triedVersion-1)
-		e.forecastInUse = delivery.NewForecast(r.state, from.Pipeline, cfgInUse, filter, mutesInUse)
+		e.forecastInUse = delivery.NewForecast(r.state, from.Pipeline, cfgInUse, t.current, mutesInUse)
 		e.shortensHold = cfg.Hold < cfgInUse.Hold
 	}
 

@@ -126,12 +126,6 @@ func (d *Trial) Encoders() []*normalise.Normaliser {
 	return []*normalise.Normaliser{d.proposed, cmp.Or(d.current, d.proposed)}
 }
 
-// Filter returns the proposed filter.
-func (d *Trial) Filter() decide.Filter { return d.proposed }
-
-// FilterInUse returns the current filter, and false if the destination is new.
-func (d *Trial) FilterInUse() (decide.Filter, bool) { return d.current, d.current != nil }
-
 // SetPolicy makes the dry run apply a pipeline's rules. The policy's Filter must be the proposed
 // filter.
 func (d *Trial) SetPolicy(p decide.Policy) {

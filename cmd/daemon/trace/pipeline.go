@@ -10,6 +10,7 @@ import (
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/pipeline"
 	"scomconnector/publisher/normalise"
 )
@@ -151,10 +152,7 @@ func (p *PipelineRecorder) RecordFiltered(
 		return
 	}
 
-	var lines []string
-	for _, f := range failedConditions(a) {
-		lines = append(lines, f.Text())
-	}
+	lines := lists.Map(failedConditions(a), normalise.FailedCondition.Text)
 	at := alert.MillisOf(time.Now())
 	facts := p.Facts(a)
 	facts.ReadAt = at

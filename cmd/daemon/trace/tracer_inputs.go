@@ -11,6 +11,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/pipeline"
 )
 
@@ -35,12 +36,8 @@ func (t *Tracer) traceInputs(ctx context.Context) explain.Inputs {
 		},
 		MuteOf: mutes.find,
 	}
-	for _, r := range renames {
-		inputs.Renames = append(inputs.Renames, explain.Rename(r))
-	}
-	for _, r := range t.state.Outbox(maxPendingCloses) {
-		inputs.CloseRequests = append(inputs.CloseRequests, requestEntry(r))
-	}
+	inputs.Renames = lists.Map(renames, func(r settings.Rename) explain.Rename { return explain.Rename(r) })
+	inputs.CloseRequests = lists.Map(t.state.Outbox(maxPendingCloses), requestEntry)
 
 	cfg, err := t.settings.Get()
 	if err != nil {

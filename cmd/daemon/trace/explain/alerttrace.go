@@ -10,6 +10,7 @@ import (
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/publisher/normalise"
 )
 
@@ -118,11 +119,7 @@ func (t *tracer) tracesFor(a record.Alert, lookup LookupResult) []*alertTrace {
 		}
 	}
 
-	traces := make([]*alertTrace, len(destinations))
-	for i, d := range destinations {
-		traces[i] = t.newAlertTrace(history, d)
-	}
-	return traces
+	return lists.Map(destinations, func(d Destination) *alertTrace { return t.newAlertTrace(history, d) })
 }
 
 // newAlertHistory combines an alert's entries with its queued changes, its pending close requests

@@ -10,6 +10,7 @@ import (
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/ledger"
 	"scomconnector/publisher/normalise"
 )
@@ -259,10 +260,7 @@ func (s *alertTrace) filterNames(e *record.Entry) string {
 // filterKeys returns the settings keys that the conditions belong to, without consecutive
 // duplicates.
 func (s *alertTrace) filterKeys(conditions []normalise.FailedCondition) []string {
-	var keys []string
-	for _, f := range conditions {
-		keys = append(keys, s.filterKey(f))
-	}
+	keys := lists.Map(conditions, s.filterKey)
 	return slices.Compact(keys)
 }
 

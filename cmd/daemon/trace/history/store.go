@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/retry"
 )
 
@@ -185,10 +186,7 @@ func (s *Store) Run(ctx context.Context) {
 func (s *Store) save() {
 	s.mu.Lock()
 	rings := s.rings()
-	pending := make([]pendingWrite, len(rings))
-	for i, r := range rings {
-		pending[i] = r.takeChanges()
-	}
+	pending := lists.Map(rings, (*ring).takeChanges)
 	s.mu.Unlock()
 
 	errs := make([]error, len(rings))
