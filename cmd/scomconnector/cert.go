@@ -13,9 +13,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"scomconnector/cluster"
 	"scomconnector/cluster/pki"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/joinfile"
+	"scomconnector/poller/kit/lists"
 )
 
 func newCertCommand() *cobra.Command {
@@ -266,10 +268,7 @@ func certHost(node *settings.Node) string {
 	if err != nil {
 		return ""
 	}
-	var ids []string
-	for _, m := range node.Members {
-		ids = append(ids, m.NodeID)
-	}
+	ids := lists.Map(node.Members, func(m cluster.Member) string { return m.NodeID })
 	return pki.CertificateHost(node.NodeID, host, ids)
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 func init() {
@@ -170,9 +171,6 @@ func unknownSubcommand(cmd *cobra.Command, word string) error {
 }
 
 func listSubcommands(cmd *cobra.Command) string {
-	var all []string
-	for _, sub := range cmd.Commands() {
-		all = append(all, sub.Use)
-	}
+	all := lists.Map(cmd.Commands(), func(sub *cobra.Command) string { return sub.Use })
 	return strings.Join(all, ", ")
 }

@@ -16,6 +16,7 @@ import (
 	"scomconnector/cmd/daemon"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/settings/preflight"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/retry"
 )
 
@@ -100,12 +101,8 @@ func (p *settingsChange) removedDestination() string {
 	for _, origin := range inUse.OriginsOf(next).ByPipeline { // a renamed destination remains
 		remains[origin.Destination.Name] = true
 	}
-	for _, d := range inUse.AllDestinations() {
-		if !remains[d.Name] {
-			return d.Name
-		}
-	}
-	return ""
+	d, _ := lists.Find(inUse.AllDestinations(), func(d settings.Destination) bool { return !remains[d.Name] })
+	return d.Name
 }
 
 // startupTimeout is how long a reload waits for a node that has just started. systemd reports the

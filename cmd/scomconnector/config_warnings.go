@@ -8,6 +8,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/lists"
 )
 
 // rejectWitness returns an error if the node is a witness. The node would reject the change too,
@@ -61,10 +62,8 @@ func (p *settingsChange) newReceiverWarnings() (warnings []string) {
 		c, _ := settings.ParseCluster("", settings.WithDummySecrets(settings.Masked(text)), settings.Options{})
 		return c
 	}
-	for _, r := range parse(p.comparableText()).NewReceivers(parse([]byte(p.current.Text))) {
-		warnings = append(warnings, r.String())
-	}
-	return warnings
+	receivers := parse(p.comparableText()).NewReceivers(parse([]byte(p.current.Text)))
+	return lists.Map(receivers, settings.NewReceiver.String)
 }
 
 // comparableText returns the new text in a form that can be compared with the settings in use. If

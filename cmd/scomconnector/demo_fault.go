@@ -3,8 +3,10 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 )
@@ -43,20 +45,14 @@ var demoFaults = []demoFault{
 
 // describeDemoFaults lists the faults for --help.
 func describeDemoFaults() string {
-	var all []string
-	for _, f := range demoFaults {
-		all = append(all, f.name+" ("+f.description+")")
-	}
+	all := lists.Map(demoFaults, func(f demoFault) string { return f.name + " (" + f.description + ")" })
 	return strings.Join(all, ", ")
 }
 
 func findDemoFault(name string) (demoFault, error) {
-	var names []string
-	for _, f := range demoFaults {
-		if f.name == name {
-			return f, nil
-		}
-		names = append(names, f.name)
+	names := lists.Map(demoFaults, func(f demoFault) string { return f.name })
+	if i := slices.Index(names, name); i >= 0 {
+		return demoFaults[i], nil
 	}
 	return demoFault{}, fmt.Errorf("accepted are %s", strings.Join(names, ", "))
 }

@@ -13,6 +13,7 @@ import (
 	"scomconnector/api/client"
 	"scomconnector/cmd/demo/site"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
@@ -85,10 +86,7 @@ func (s *demoEnvironment) playExamples(ctx context.Context, out *demoScreen, ser
 		return err
 	}
 
-	var names []string
-	for _, r := range s.receivers() {
-		names = append(names, r.name)
-	}
+	names := lists.Map(s.receivers(), func(r demoReceiver) string { return r.name })
 	out.printLine("\nSCOM and the destinations are simulated. Find these on the Alerts page:")
 	out.printLine("  sql07  an error, delivered to %s", human.List(names, "and"))
 	out.printLine("  web03  a warning, delivered to Moogsoft and filtered out for ServiceNow")
@@ -147,10 +145,7 @@ func (s *demoEnvironment) raiseStorm(ctx context.Context, out *demoScreen, n int
 // showTotals updates the totals of delivered events on the last line, until ctx is done.
 func (s *demoEnvironment) showTotals(ctx context.Context, out *demoScreen) {
 	for range retry.Every(ctx, time.Second) {
-		var totals []string
-		for _, r := range s.receivers() {
-			totals = append(totals, human.Number(r.Counts().Events)+" to "+r.name)
-		}
+		totals := lists.Map(s.receivers(), func(r demoReceiver) string { return human.Number(r.Counts().Events) + " to " + r.name })
 		out.showProgress(totalsLine(totals))
 	}
 }

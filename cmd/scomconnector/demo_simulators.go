@@ -105,15 +105,13 @@ func printSimulatorAddresses(out io.Writer, host string) {
 // waitForShutdown returns when ctx is done, when a simulator fails, or when the LAM holds more than
 // maxDemoEvents events.
 func (s *demoEnvironment) waitForShutdown(ctx context.Context, failed <-chan error) error {
-	tick := time.NewTicker(10 * time.Second)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case err := <-failed:
 			return err
-		case <-tick.C:
+		case <-time.After(10 * time.Second):
 			if s.lam.Counts().Events > maxDemoEvents {
 				return fmt.Errorf("the simulated LAM has accepted %d events, and keeps them all in memory: restart it",
 					maxDemoEvents)
@@ -149,7 +147,5 @@ func (s *demoEnvironment) serveTally(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", "application/json")
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "  ")
-	if err := enc.Encode(tally); err != nil {
-		return // the client has gone
-	}
+	_ = enc.Encode(tally) // fails only if the client has gone
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"scomconnector/cmd/settings/preflight"
 	"scomconnector/cmd/tools/gateway"
 	"scomconnector/deploy/service"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/logging"
 	"scomconnector/poller/scom/sdk"
 )
@@ -106,9 +108,7 @@ func (g *gatewayOptions) run(ctx context.Context, t terminal, starter service.St
 	cfg := logging.Config{Level: g.level, File: g.logFile, MaxSizeMB: 50, MaxBackups: 5}
 	if starter.IsManaged && runtime.GOOS == "windows" {
 		cfg.EventSource = starter.ServiceName
-		if cfg.File == "" {
-			cfg.File = defaultGatewayLogFile()
-		}
+		cfg.File = cmp.Or(cfg.File, defaultGatewayLogFile())
 	}
 	log, err := logging.Open(cfg, t.err)
 	if err != nil {
@@ -190,11 +190,7 @@ func fillGatewaySpec(spec *service.Spec, flags *gatewayOptions) error {
 	spec.DataDir = gatewayDir()
 	spec.Home = gatewayDir()
 	spec.NeedsJIT = true
-	for _, file := range []string{flags.cert, flags.key, flags.folder} {
-		if file != "" {
-			spec.Readable = append(spec.Readable, file)
-		}
-	}
+	spec.Readable = lists.Filter([]string{flags.cert, flags.key, flags.folder}, func(file string) bool { return file != "" })
 	if _, port, err := net.SplitHostPort(flags.listen); err == nil {
 		spec.Ports = append(spec.Ports, port)
 	}

@@ -18,6 +18,7 @@ import (
 	"scomconnector/cmd/setup/joinfile"
 	"scomconnector/cmd/setup/members"
 	"scomconnector/cmd/setup/scaffold"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/scom"
 )
 
@@ -207,10 +208,7 @@ func readPasswords(t terminal, file string, wanted []install.Password) (map[stri
 }
 
 func passwordsHint(wanted []install.Password) string {
-	var order []string
-	for _, p := range wanted {
-		order = append(order, p.What)
-	}
+	order := lists.Map(wanted, func(p install.Password) string { return p.What })
 	return "nothing was changed. Without a terminal, --password-file FILE or standard input has one line for each of: " +
 		strings.Join(order, "; ")
 }

@@ -6,6 +6,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -31,9 +32,7 @@ func main() {
 	if version == "dev" {
 		version = builtVersion(debug.ReadBuildInfo())
 	}
-	if revision == "" {
-		revision = builtRevision(debug.ReadBuildInfo())
-	}
+	revision = cmp.Or(revision, builtRevision(debug.ReadBuildInfo()))
 	os.Exit(dispatch(os.Args[1:], terminal{in: os.Stdin, out: os.Stdout, err: os.Stderr}))
 }
 

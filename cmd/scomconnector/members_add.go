@@ -21,6 +21,7 @@ import (
 	"scomconnector/cmd/setup/joinfile"
 	"scomconnector/cmd/setup/members"
 	"scomconnector/deploy/service"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/retry"
 )
 
@@ -89,10 +90,7 @@ func addMember(t terminal, nodeFile string, opts members.Options, asJSON bool) e
 	opts.ReadSettings = func() ([]byte, error) { return install.ReadSettings(local) }
 	opts.Commands = commandStyleFor(local.Path, hasService(local, opts.Name))
 	err := members.Add(local, opts, func(r members.Result) error {
-		var paths []string
-		for _, f := range r.Files {
-			paths = append(paths, f.Path)
-		}
+		paths := lists.Map(r.Files, func(f install.ExportedFile) string { return f.Path })
 		spoolAuditEntry(t, local,
 			fmt.Sprintf("members add: %s on %s; keys and tokens written to %s", r.Node, r.Host, strings.Join(paths, ", ")))
 		if asJSON {

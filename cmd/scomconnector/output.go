@@ -13,6 +13,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 // printResult prints a command's result: v with --json, and otherwise text.
@@ -81,10 +82,7 @@ func newTable(out io.Writer, headings string) *tabwriter.Writer {
 
 // printRow prints one row of a table. It sanitises the cells, which may hold untrusted text.
 func printRow(w io.Writer, cells ...string) {
-	for i := range cells {
-		cells[i] = v1.OneLine(cells[i])
-	}
-	fmt.Fprintln(w, strings.Join(cells, "\t"))
+	fmt.Fprintln(w, strings.Join(lists.Map(cells, v1.OneLine), "\t"))
 }
 
 // cell formats untrusted text as a table cell. Empty text becomes "-".

@@ -56,7 +56,7 @@ func waitForOtherNodes(t terminal, serviceName string) error {
 func awaitRestartTurn(t terminal, n *nodeClient) error {
 	ctx, cancel := context.WithTimeout(context.Background(), otherNodesTimeout)
 	defer cancel()
-	lastReason := ""
+	announced := false
 	for {
 		status, err := fetchFreshStatus(ctx, n.Client)
 		effects, _ := findUpgradeEffects(ctx, n, status) // none if the node does not respond
@@ -72,10 +72,10 @@ func awaitRestartTurn(t terminal, n *nodeClient) error {
 		if reason == "" {
 			return nil
 		}
-		if lastReason == "" {
+		if !announced {
 			fmt.Fprintf(t.out, "Waiting up to %v for the other nodes: %s\n", otherNodesTimeout, v1.Harmless(reason))
 		}
-		lastReason = cmp.Or(reason, lastReason)
+		announced = true
 		if !retry.Sleep(ctx, time.Second) {
 			return nil
 		}

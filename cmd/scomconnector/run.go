@@ -123,12 +123,6 @@ func startHint(err error, isService bool) error {
 			hint: "another program, or this node itself, already listens there: stop it, or change that address in node.json",
 		}
 	}
-	if errors.Is(err, datadir.ErrInUse) {
-		return hintedError{
-			err:  err,
-			hint: "scomconnector service stop stops the node that runs as a service; a second node needs a DataDir of its own",
-		}
-	}
 	if _, is := errors.AsType[*datadir.ForeignError](err); is {
 		return hintedError{
 			err:  err,
@@ -140,7 +134,9 @@ func startHint(err error, isService bool) error {
 	if isPathError && accessDenied {
 		return hintedError{err: err, hint: ownerHint(runtime.GOOS, isService)}
 	}
-	return err
+	return remedies{
+		datadir.ErrInUse: "scomconnector service stop stops the node that runs as a service; a second node needs a DataDir of its own",
+	}.addTo(err)
 }
 
 // ownerHint returns the remedy for a file that this account cannot access. Usually an administrator

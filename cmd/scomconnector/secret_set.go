@@ -11,6 +11,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/lists"
 )
 
 // secretSetResult is the output of secret set --json.
@@ -76,9 +77,7 @@ func secretSet(t terminal, n *nodeClient, key string, force bool) error {
 	fields = append(fields, proxies.fields...)
 
 	result := secretSetResult{EncryptedFor: nodes}
-	for _, field := range fields {
-		result.Keys = append(result.Keys, field.Key)
-	}
+	result.Keys = lists.Map(fields, func(field settings.SecretField) string { return field.Key })
 	text := settings.WithSecrets([]byte(current.Text), fields)
 	preview := n.previewAndWarn(t, text)
 	if !n.json {

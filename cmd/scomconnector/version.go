@@ -8,6 +8,8 @@ import (
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
+
+	"scomconnector/poller/kit/lists"
 )
 
 func newVersionCommand() *cobra.Command {
@@ -58,10 +60,6 @@ func builtRevision(info *debug.BuildInfo, ok bool) string {
 	if !ok {
 		return ""
 	}
-	for _, s := range info.Settings {
-		if s.Key == "vcs.revision" {
-			return s.Value
-		}
-	}
-	return ""
+	s, _ := lists.Find(info.Settings, func(s debug.BuildSetting) bool { return s.Key == "vcs.revision" })
+	return s.Value
 }

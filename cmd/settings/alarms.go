@@ -1,6 +1,10 @@
 package settings
 
-import "slices"
+import (
+	"slices"
+
+	"scomconnector/poller/kit/lists"
+)
 
 // AlarmsKey is the key that, when false, withholds the connector's alarms that are not about the
 // destination itself.
@@ -19,12 +23,10 @@ func (n *EntryBuilder) EarlierPagerWithAlarms() string {
 		return ""
 	}
 	c, _ := n.Parse("") // faults are reported when the change is previewed
-	for _, e := range c.Destinations[:max(len(c.Destinations)-1, 0)] {
-		if e.Type == n.typ.name && e.Alarms {
-			return e.Name
-		}
-	}
-	return ""
+	e, _ := lists.Find(c.Destinations[:max(len(c.Destinations)-1, 0)], func(e DestinationEntry) bool {
+		return e.Type == n.typ.name && e.Alarms
+	})
+	return e.Name
 }
 
 // warnOfNoAlarms warns if there are destinations but none gets the connector's alarms, or if some

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 
+	"scomconnector/poller/kit/lists"
 	"scomconnector/publisher"
 	"scomconnector/publisher/azure"
 )
@@ -70,12 +71,8 @@ func (e *DestinationEntry) checkAzure(r *reader, path string) {
 		}
 	}
 
-	logonMethods := 0
-	for _, configured := range []bool{!e.ClientSecret.IsZero(), e.ClientCertFile != "", e.ManagedIdentity} {
-		if configured {
-			logonMethods++
-		}
-	}
+	configured := []bool{!e.ClientSecret.IsZero(), e.ClientCertFile != "", e.ManagedIdentity}
+	logonMethods := lists.Count(configured, func(isSet bool) bool { return isSet })
 	switch {
 	case r.hasFault(path + ".ClientSecret"):
 	case logonMethods != 1:

@@ -1,6 +1,10 @@
 package settings
 
-import "slices"
+import (
+	"slices"
+
+	"scomconnector/poller/kit/lists"
+)
 
 // Dependency is a file or an environment variable that a node reads because a settings key names it.
 type Dependency struct {
@@ -20,12 +24,7 @@ func (c *Cluster) Dependencies() []Dependency { return c.dependencies }
 
 // dependencies lists the files and variables that the parsed paths and secrets refer to.
 func (r *reader) dependencies() []Dependency {
-	var all []Dependency
-	for _, dep := range r.paths {
-		if dep.Path != "" && !slices.Contains(nonInputKeys, dep.Key) {
-			all = append(all, dep)
-		}
-	}
+	all := lists.Filter(r.paths, func(dep Dependency) bool { return dep.Path != "" && !slices.Contains(nonInputKeys, dep.Key) })
 	for _, s := range r.secrets {
 		switch ref := s.Secret.ref; ref.scheme {
 		case "file":

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 // defaultDestination is the destination name of LAMs whose entry sets none.
@@ -19,9 +20,9 @@ func (c *Cluster) DestinationNamed(typed string) (Destination, error) {
 		return Destination{}, errors.New("there is no destination yet: scomconnector destination add TYPE adds one")
 	}
 
-	matches := filterSlice(all, func(d Destination) bool { return d.Name == typed })
+	matches := lists.Filter(all, func(d Destination) bool { return d.Name == typed })
 	if len(matches) == 0 {
-		matches = filterSlice(all, func(d Destination) bool { return strings.EqualFold(d.Name, typed) })
+		matches = lists.Filter(all, func(d Destination) bool { return strings.EqualFold(d.Name, typed) })
 	}
 	if len(matches) == 1 {
 		return matches[0], nil
@@ -47,7 +48,7 @@ func probablyMeant(all []Destination, typed string) []string {
 	if typeName == "moogsoft" {
 		typeName = TypeLAM
 	}
-	if ofType := filterSlice(all, func(d Destination) bool { return d.Type == typeName }); len(ofType) > 0 {
+	if ofType := lists.Filter(all, func(d Destination) bool { return d.Type == typeName }); len(ofType) > 0 {
 		return destinationNames(ofType)
 	}
 	if similar := nearestName(typed, destinationNames(all)); similar != "" {
@@ -57,9 +58,5 @@ func probablyMeant(all []Destination, typed string) []string {
 }
 
 func destinationNames(all []Destination) []string {
-	names := make([]string, len(all))
-	for i, d := range all {
-		names[i] = d.Name
-	}
-	return names
+	return lists.Map(all, func(d Destination) string { return d.Name })
 }

@@ -7,6 +7,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/publisher"
 	"scomconnector/publisher/normalise"
 )
@@ -94,11 +95,7 @@ func newDestinationTypes() []destinationType {
 
 // TypeNames returns the valid values of Type.
 func TypeNames() []string {
-	var names []string
-	for _, t := range destinationTypes() {
-		names = append(names, t.name)
-	}
-	return names
+	return lists.Map(destinationTypes(), func(t destinationType) string { return t.name })
 }
 
 // typeNamed returns the type with the given name. An unknown name, which is rejected elsewhere,

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/tailscale/hujson"
+
+	"scomconnector/poller/kit/lists"
 )
 
 // Change is a key that two settings texts set differently. Old and New are JSON with secrets
@@ -33,11 +35,7 @@ type Difference struct {
 
 // Keys returns the keys that have changed.
 func (d *Difference) Keys() []string {
-	keys := make([]string, len(d.Changes))
-	for i, c := range d.Changes {
-		keys[i] = c.Key
-	}
-	return keys
+	return lists.Map(d.Changes, func(c Change) string { return c.Key })
 }
 
 // Diff compares two texts of SCOMConnectorConfig.json key by key, without revealing secrets. Either
@@ -186,10 +184,7 @@ func elementIdentity(list string, v *hujson.Value) string {
 		return compactJSON(v)
 	}
 	m := objectMembers(v)
-	var parts []string
-	for _, k := range keys {
-		parts = append(parts, compactJSON(m[k]))
-	}
+	parts := lists.Map(keys, func(k string) string { return compactJSON(m[k]) })
 	return strings.Join(parts, " ")
 }
 

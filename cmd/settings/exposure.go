@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/netip"
 	"net/url"
+
+	"scomconnector/poller/kit/lists"
 )
 
 // ListensOnLoopback reports whether only this machine can reach the node's API.
@@ -30,11 +32,7 @@ func networkListKey(name string, target *[]string) key {
 
 // NoTokenNetworks returns NoTokenFrom, parsed.
 func (a Auth) NoTokenNetworks() []netip.Prefix {
-	var networks []netip.Prefix
-	for _, text := range a.NoTokenFrom {
-		networks = append(networks, parseNetwork(text))
-	}
-	return networks
+	return lists.Map(a.NoTokenFrom, parseNetwork)
 }
 
 // parseNetwork parses a network or a single address. The result is invalid for any other text.

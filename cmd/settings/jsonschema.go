@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
+
+	"scomconnector/poller/kit/lists"
 )
 
 // jsonSchema is a JSON Schema of draft 7, which editors widely support. It accepts everything that
@@ -152,9 +154,7 @@ func textSchema(value string) *jsonSchema {
 func wordSchema(value string, words []string) *jsonSchema {
 	s := textSchema(value)
 	offered := &jsonSchema{}
-	for _, w := range words {
-		offered.Enum = append(offered.Enum, w)
-	}
+	offered.Enum = lists.Map(words, func(w string) any { return w })
 	s.AnyOf = []*jsonSchema{offered, {Pattern: inAnyCase(words...)}}
 	return s
 }

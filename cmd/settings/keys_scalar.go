@@ -14,6 +14,7 @@ import (
 	"github.com/tailscale/hujson"
 
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/redact"
 )
 
@@ -164,10 +165,7 @@ func parsedKey[T ~string](name, accepted string, target *T, parse func(s string)
 // choiceKey specifies one of a few words, in any letter case. The stored value is spelled as in
 // words.
 func choiceKey[T ~string](name string, target *T, words ...T) key {
-	plain := make([]string, len(words))
-	for i, w := range words {
-		plain[i] = string(w)
-	}
+	plain := lists.Map(words, func(w T) string { return string(w) })
 	k := parsedKey(name, strings.Join(plain, ", "), target, func(s string) (T, string) {
 		for _, w := range words {
 			if strings.EqualFold(s, string(w)) {

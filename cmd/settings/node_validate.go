@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"scomconnector/cluster"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/resolve"
 )
 
@@ -47,13 +48,7 @@ func (n *Node) IsPairWithoutWitness() bool {
 }
 
 func (n *Node) countRole(role cluster.Role) int {
-	count := 0
-	for _, m := range n.Members {
-		if m.Role == role {
-			count++
-		}
-	}
-	return count
+	return lists.Count(n.Members, func(m cluster.Member) bool { return m.Role == role })
 }
 
 func (n *Node) checkMembers(r *reader) {
@@ -256,12 +251,9 @@ func (n *Node) checkTls(r *reader) {
 // allMembersOnLoopback reports whether no member has a ClusterAddress other than a loopback
 // address.
 func (n *Node) allMembersOnLoopback() bool {
-	for _, m := range n.Members {
-		if m.ClusterAddress != "" && !isLoopback(m.ClusterAddress) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(n.Members, func(m cluster.Member) bool {
+		return m.ClusterAddress != "" && !isLoopback(m.ClusterAddress)
+	})
 }
 
 func isLoopback(address string) bool {

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -64,9 +65,7 @@ func (e *DestinationEntry) withOAuth(oauth publisher.OAuth2) (publisher.Kind, er
 	if err != nil {
 		return nil, fmt.Errorf("its ClientSecret: %w", err)
 	}
-	if e.TokenUrl != "" {
-		oauth.TokenURL = e.TokenUrl
-	}
+	oauth.TokenURL = cmp.Or(e.TokenUrl, oauth.TokenURL)
 	oauth.ClientID = e.ClientId
 	oauth.ClientSecret = secret
 	oauth.Scope = e.Scope

@@ -9,6 +9,7 @@ import (
 	"github.com/tailscale/hujson"
 
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 // maxFaults bounds the report: a file with more faults is probably the wrong file.
@@ -168,10 +169,7 @@ func (r *reader) reportUnknownKey(offset int, path, keyName string, table []key,
 		return
 	}
 
-	names := make([]string, len(table))
-	for i := range table {
-		names[i] = table[i].name
-	}
+	names := lists.Map(table, func(k key) string { return k.name })
 	accepted := ""
 	if len(names) <= maxListedKeys {
 		accepted = strings.Join(names, ", ")

@@ -14,6 +14,7 @@ import (
 	"filippo.io/age"
 
 	"scomconnector/poller/kit/certfile"
+	"scomconnector/poller/kit/lists"
 )
 
 // SecretKeyFileName is the name of the file whose key decrypts the sealed secrets of both settings
@@ -64,10 +65,7 @@ func unseal(encoded, keyFile string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%w: %w", errNoKey, err)
 	}
-	identities := make([]age.Identity, len(keys))
-	for i, k := range keys {
-		identities[i] = k
-	}
+	identities := lists.Map(keys, func(k *age.X25519Identity) age.Identity { return k })
 
 	sealed, err := sealedEncoding.DecodeString(encoded)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 // NewReceiver is an existing secret that a change would send to other hosts or proxies.
@@ -71,7 +72,7 @@ func (u secretUse) compareWith(others []secretUse) NewReceiver {
 }
 
 func addedReceivers(now, before []string) []string {
-	return filterSlice(now, func(r string) bool {
+	return lists.Filter(now, func(r string) bool {
 		return !slices.Contains(before, r) && !slices.Contains(before, withoutTLS(r))
 	})
 }

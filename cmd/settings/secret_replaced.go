@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"scomconnector/cluster/state"
+	"scomconnector/poller/kit/lists"
 )
 
 // ReplacedSecrets lists the fields of a settings file that would undo "secret set".
@@ -23,7 +24,7 @@ func FindReplacedSecrets(text []byte, history []state.ConfigVersion) (found Repl
 		return found
 	}
 	inUse := secretFields(history[0].Text)
-	set := filterSlice(inUse, func(p SecretField) bool { return isFromSecretSet(p.Reference) })
+	set := lists.Filter(inUse, func(p SecretField) bool { return isFromSecretSet(p.Reference) })
 	if len(set) == 0 {
 		return found
 	}
@@ -40,9 +41,9 @@ func FindReplacedSecrets(text []byte, history []state.ConfigVersion) (found Repl
 	for _, field := range secretFields(text) {
 		isUsedAlready := func(p SecretField) bool { return p.Reference == field.Reference }
 		hasReplacedIt := func(current SecretField) bool {
-			return slices.ContainsFunc(filterSlice(stored, isUsedAlready), current.succeeds)
+			return slices.ContainsFunc(lists.Filter(stored, isUsedAlready), current.succeeds)
 		}
-		counterparts := filterSlice(set, field.correspondsTo)
+		counterparts := lists.Filter(set, field.correspondsTo)
 		switch {
 		case field.Reference == "", slices.ContainsFunc(counterparts, isUsedAlready):
 		case len(counterparts) == 0:

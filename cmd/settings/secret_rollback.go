@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"filippo.io/age"
+
+	"scomconnector/poller/kit/lists"
 )
 
 // secretSetStanza marks a sealed secret as made by "secret set", so that a rollback can distinguish
@@ -62,10 +64,7 @@ type SecretRollback struct {
 // destination no longer accepts the old secret. versions are the texts from the one in use back to
 // the old one. They may be masked.
 func RollBackSecrets(versions [][]byte) SecretRollback {
-	var fieldsByVersion [][]SecretField
-	for _, text := range versions {
-		fieldsByVersion = append(fieldsByVersion, secretFields(text))
-	}
+	fieldsByVersion := lists.Map(versions, secretFields)
 	inUse := fieldsByVersion[0]
 	old := fieldsByVersion[len(fieldsByVersion)-1]
 
@@ -137,8 +136,8 @@ func (p SecretField) correspondsTo(current SecretField) bool {
 // were.
 func withEarlierNames(current SecretField, newestFirst [][]SecretField) SecretField {
 	for i, before := range newestFirst[1:] {
-		after := filterSlice(newestFirst[i], current.sameKey)
-		renamed := filterSlice(before, func(old SecretField) bool {
+		after := lists.Filter(newestFirst[i], current.sameKey)
+		renamed := lists.Filter(before, func(old SecretField) bool {
 			gone := !slices.ContainsFunc(after, func(p SecretField) bool { return p.Entry == old.Entry })
 			return gone && old.Reference != "" && old.sameOwner(current) &&
 				slices.ContainsFunc(after, func(p SecretField) bool {

@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"scomconnector/poller/kit/lists"
 )
 
 // secretOwner describes the account that a secret belongs to, and the servers that receive it.
@@ -118,9 +120,7 @@ func (o secretOwner) withAccount(user string, realms ...string) secretOwner {
 
 // receivers returns the sorted names of the servers and proxies, without duplicates.
 func (o secretOwner) receivers(nameProxy func(Secret) string) (all []string) {
-	for _, server := range o.servers {
-		all = append(all, urlOrigin(server))
-	}
+	all = lists.Map(o.servers, urlOrigin)
 	for _, proxy := range o.proxies {
 		all = append(all, nameProxy(proxy))
 	}

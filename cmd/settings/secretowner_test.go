@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"scomconnector/poller/kit/lists"
 )
 
 // ownedSecrets has every key with an address, and each edit below matches it once.
@@ -82,7 +84,7 @@ func TestNoSecretFollowsAChangedAddress(t *testing.T) {
 				t.Fatalf("the edit does not apply: %v", faults)
 			}
 			restored := secretsIn(Unmasked(Masked(text), []byte(ownedSecrets)))
-			left := filterSlice(secretsIn(text), func(s string) bool { return !slices.Contains(restored, s) })
+			left := lists.Filter(secretsIn(text), func(s string) bool { return !slices.Contains(restored, s) })
 			if got := strings.ReplaceAll(strings.Join(left, " "), "plain:", ""); got != c.left {
 				t.Errorf("an edit leaves %q behind, want %q", got, c.left)
 			}

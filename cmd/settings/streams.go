@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"scomconnector/poller/kit/lists"
 	"scomconnector/publisher/normalise"
 )
 
@@ -42,12 +43,7 @@ func (c *Cluster) Pipelines() []Destination {
 
 // pipeline returns the destination whose pipeline has this name.
 func (c *Cluster) pipeline(name string) (Destination, bool) {
-	for _, d := range c.Pipelines() {
-		if d.Pipeline() == name {
-			return d, true
-		}
-	}
-	return Destination{}, false
+	return lists.Find(c.Pipelines(), func(d Destination) bool { return d.Pipeline() == name })
 }
 
 // AlertPipelines returns the Pipelines that carry alerts.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tailscale/hujson"
 
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/redact"
 )
 
@@ -81,12 +82,12 @@ func Unmasked(text, from []byte) []byte {
 func restoreSecrets(root, from *hujson.Value) {
 	oldFields := secretFieldsIn(from)
 	for _, p := range secretFieldsIn(root) {
-		found := filterSlice(oldFields, func(old SecretField) bool {
+		found := lists.Filter(oldFields, func(old SecretField) bool {
 			wasPlainProxy := old.path[0] == "ProxyUrl" && strings.HasPrefix(maskedReference("ProxyUrl", old.Reference), "plain:")
 			wasHidden := inlineSecret(old.value) != "" || wasPlainProxy
 			return isMasked(p.value) && wasHidden && p.sameOwner(old)
 		})
-		if named := filterSlice(found, func(old SecretField) bool {
+		if named := lists.Filter(found, func(old SecretField) bool {
 			return overlap(p.owner.names, []string{old.Entry})
 		}); len(named) > 0 {
 			found = named
@@ -97,15 +98,6 @@ func restoreSecrets(root, from *hujson.Value) {
 			p.value.Value = found[0].value.Value
 		}
 	}
-}
-
-func filterSlice[T any](all []T, keep func(T) bool) (found []T) {
-	for _, e := range all {
-		if keep(e) {
-			found = append(found, e)
-		}
-	}
-	return found
 }
 
 // applySealedSecrets returns from with the sealed secrets of text, and reports whether text differs

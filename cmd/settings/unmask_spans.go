@@ -7,6 +7,7 @@ import (
 
 	"github.com/tailscale/hujson"
 
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/redact"
 )
 
@@ -79,8 +80,8 @@ func (p textSpan) original(oldSpans, before, after []textSpan) string {
 		matches = alike
 	}
 
-	found := filterSlice(oldSpans, matches)
-	if n := len(filterSlice(before, matches)); len(found) == n+1+len(filterSlice(after, matches)) {
+	found := lists.Filter(oldSpans, matches)
+	if n := len(lists.Filter(before, matches)); len(found) == n+1+len(lists.Filter(after, matches)) {
 		found = found[n : n+1]
 	}
 	switch {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf16"
+
+	"scomconnector/poller/kit/lists"
 )
 
 //go:embed AlertMgr.js
@@ -16,10 +18,7 @@ var alertMgr []byte
 // Moobot returns AlertMgr.js, filled in with the addresses of a connector's nodes and with its
 // callback token, which may be empty.
 func Moobot(addresses []string, token string) []byte {
-	quoted := make([]string, len(addresses))
-	for i, address := range addresses {
-		quoted[i] = quote(address)
-	}
+	quoted := lists.Map(addresses, quote)
 	script := setVariable(alertMgr, "CONNECTORS", "["+strings.Join(quoted, ", ")+"]")
 	return setVariable(script, "TOKEN", quote(token))
 }

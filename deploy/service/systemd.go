@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"scomconnector/poller/kit/lists"
 )
 
 // The installation paths on Linux.
@@ -43,10 +45,7 @@ func (p *linuxPlan) String() string {
 			fmt.Fprintf(&b, "cat > %s <<'END'\n%sEND\n", shellQuoted(s.file), s.text)
 			continue
 		}
-		quoted := make([]string, len(s.command))
-		for i, w := range s.command {
-			quoted[i] = shellQuoted(w)
-		}
+		quoted := lists.Map(s.command, shellQuoted)
 		b.WriteString(strings.Join(quoted, " ") + "\n")
 	}
 	for line := range strings.Lines(p.closingNote) {
@@ -290,10 +289,7 @@ func (s *Spec) execStartPost() string {
 // unitCommand quotes the words of a unit's command line. It also escapes dollar signs, which are
 // special only there.
 func unitCommand(words ...string) string {
-	quoted := make([]string, len(words))
-	for i, w := range words {
-		quoted[i] = unitQuoted(strings.ReplaceAll(w, "$", "$$"))
-	}
+	quoted := lists.Map(words, func(w string) string { return unitQuoted(strings.ReplaceAll(w, "$", "$$")) })
 	return strings.Join(quoted, " ")
 }
 

@@ -3,6 +3,7 @@ package receiving
 import (
 	"slices"
 
+	"scomconnector/poller/kit/lists"
 	"scomconnector/publisher/publishertest"
 )
 
@@ -59,8 +60,6 @@ func entryOfIncident(incident publishertest.Incident) entry {
 	if e.AlertID == "" {
 		label = "Open the status page"
 	}
-	for _, url := range incident.Links {
-		e.Links = append(e.Links, link{Label: label, URL: url})
-	}
+	e.Links = lists.Map(incident.Links, func(url string) link { return link{Label: label, URL: url} })
 	return e
 }

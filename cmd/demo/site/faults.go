@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/scom/scomtest"
 )
 
@@ -44,10 +45,7 @@ var allFaults = slices.Concat(InitialFaults, []Fault{
 
 // Servers returns the full names of the site's servers, sorted.
 func Servers() []string {
-	var names []string
-	for _, f := range allFaults {
-		names = append(names, f.server)
-	}
+	names := lists.Map(allFaults, func(f Fault) string { return f.server })
 	slices.Sort(names)
 	return slices.Compact(names)
 }

@@ -12,6 +12,7 @@ import (
 
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/certfile"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/logging"
 )
 
@@ -168,10 +169,6 @@ func (a *appender) setParameter(name, value string) {
 }
 
 func attribute(e xml.StartElement, name string) string {
-	for _, a := range e.Attr {
-		if strings.EqualFold(a.Name.Local, name) {
-			return a.Value
-		}
-	}
-	return ""
+	a, _ := lists.Find(e.Attr, func(a xml.Attr) bool { return strings.EqualFold(a.Name.Local, name) })
+	return a.Value
 }

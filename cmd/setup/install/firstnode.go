@@ -18,6 +18,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/joinfile"
 	"scomconnector/cmd/setup/scaffold"
+	"scomconnector/poller/kit/lists"
 )
 
 // journalName is the name of the file that exists while the installation of a first node is
@@ -260,10 +261,7 @@ func (f *FirstNode) issueCertificates() (err error) {
 		return err
 	}
 
-	var ids []string
-	for _, n := range f.Draft.Nodes {
-		ids = append(ids, n.ID)
-	}
+	ids := lists.Map(f.Draft.Nodes, func(n scaffold.DraftNode) string { return n.ID })
 	f.certs = map[string]map[string][]byte{}
 	for _, n := range f.Draft.Nodes {
 		issued, err := f.ca.Issue(n.ID, pki.CertificateHost(n.ID, n.Host, ids), now)

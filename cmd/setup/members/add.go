@@ -15,6 +15,7 @@ import (
 	"scomconnector/cmd/setup/install"
 	"scomconnector/cmd/setup/joinfile"
 	"scomconnector/deploy/service"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/resolve"
 )
 
@@ -167,10 +168,7 @@ func (a *addition) makeLocalKeys() (err error) {
 }
 
 func (a *addition) certHost(m cluster.Member) string {
-	var ids []string
-	for _, m := range a.members {
-		ids = append(ids, m.NodeID)
-	}
+	ids := lists.Map(a.members, func(m cluster.Member) string { return m.NodeID })
 	return pki.CertificateHost(m.NodeID, hostOf(m.ClusterAddress), ids)
 }
 

@@ -13,6 +13,7 @@ import (
 	"scomconnector/cmd/setup/install"
 	"scomconnector/cmd/setup/joinfile"
 	"scomconnector/deploy/service"
+	"scomconnector/poller/kit/lists"
 )
 
 // Result lists the files that Add has written, and the operator's remaining steps.
@@ -110,10 +111,7 @@ const lostDiskManualRef = `"After losing a disk, backup or join file" (docs/lost
 
 // listAdded joins the text of each added member with "and", and skips repeats.
 func (a *addition) listAdded(text func(cluster.Member) string) string {
-	var all []string
-	for _, m := range a.added {
-		all = append(all, text(m))
-	}
+	all := lists.Map(a.added, text)
 	return strings.Join(slices.Compact(all), " and ")
 }
 

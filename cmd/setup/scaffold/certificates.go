@@ -1,6 +1,9 @@
 package scaffold
 
-import "scomconnector/cluster/pki"
+import (
+	"scomconnector/cluster/pki"
+	"scomconnector/poller/kit/lists"
+)
 
 // issueCertificates creates a CA and a certificate for each node, and records their expiry times in
 // p. It returns the nodes' files by NodeID, and the CA's files. Without TLS it returns nothing.
@@ -18,10 +21,7 @@ func (p *plan) issueCertificates() (nodes map[string][]outputFile, authority []o
 		return nil, nil, err
 	}
 
-	var ids []string
-	for _, m := range p.Machines {
-		ids = append(ids, m.ID)
-	}
+	ids := lists.Map(p.Machines, func(m machine) string { return m.ID })
 	nodes = map[string][]outputFile{}
 	for _, m := range p.Machines {
 		issued, err := ca.Issue(m.ID, pki.CertificateHost(m.ID, m.Host, ids), p.Now)
@@ -37,9 +37,5 @@ func (p *plan) issueCertificates() (nodes map[string][]outputFile, authority []o
 
 // privateFiles converts certificates and keys to files that only their owner can read.
 func privateFiles(files []pki.File) []outputFile {
-	var all []outputFile
-	for _, f := range files {
-		all = append(all, outputFile{name: f.Name, text: f.Text, mode: 0o600})
-	}
-	return all
+	return lists.Map(files, func(f pki.File) outputFile { return outputFile{name: f.Name, text: f.Text, mode: 0o600} })
 }

@@ -14,6 +14,7 @@ import (
 	"scomconnector/cluster/pki"
 	"scomconnector/cmd/settings"
 	"scomconnector/deploy/service"
+	"scomconnector/poller/kit/lists"
 )
 
 // printNextSteps prints the steps that are left for the operator. The exported methods of plan in
@@ -100,12 +101,7 @@ func (p *plan) ServiceFlag() string { return service.NameFlag(p.Service()) }
 // Stays reports whether the node's folder stays where init created it. That is so for nodes on the
 // same machine, because they cannot share the default folder.
 func (p *plan) Stays(m machine) bool {
-	nodesOnHost := 0
-	for _, other := range p.Machines {
-		if strings.EqualFold(other.Host, m.Host) {
-			nodesOnHost++
-		}
-	}
+	nodesOnHost := lists.Count(p.Machines, func(other machine) bool { return strings.EqualFold(other.Host, m.Host) })
 	return nodesOnHost > 1
 }
 

@@ -51,9 +51,7 @@ func newPlan(o Options) (*plan, error) {
 		return nil, err
 	}
 	p := &plan{Options: o}
-	if p.Now.IsZero() {
-		p.Now = time.Now()
-	}
+	p.Now = cmp.Or(p.Now, time.Now())
 	if err := p.buildConfig(); err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/lists"
 )
 
 // promptForInit prompts on a terminal for the options that the flags left out. It prompts for
@@ -137,12 +138,5 @@ func (q *prompter) askUntilValid(question string, check answerCheck, optional bo
 
 // splitList splits an answer at commas, trims the items, and drops empty ones.
 func splitList(answer string) []string {
-	var all []string
-	for _, s := range strings.Split(answer, ",") {
-		s = strings.TrimSpace(s)
-		if s != "" {
-			all = append(all, s)
-		}
-	}
-	return all
+	return lists.Filter(lists.Map(strings.Split(answer, ","), strings.TrimSpace), func(s string) bool { return s != "" })
 }

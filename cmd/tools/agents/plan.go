@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"scomconnector/poller/kit/lists"
 )
 
 // Server is a SCOM management server or gateway server. Name is its full name.
@@ -225,9 +227,6 @@ func newPools(servers []Server, opts Options) ([]*pool, error) {
 }
 
 func findPool(pools []*pool, server string) *pool {
-	i := slices.IndexFunc(pools, func(p *pool) bool { return p.isMember[foldCase(server)] })
-	if i < 0 {
-		return nil
-	}
-	return pools[i]
+	found, _ := lists.Find(pools, func(p *pool) bool { return p.isMember[foldCase(server)] })
+	return found
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/retry"
 )
 
@@ -227,16 +228,13 @@ func LoadFailover(ctx context.Context, scom SCOM, agents []Agent, onProgress fun
 	loaded := make([]Agent, 0, len(agents))
 	done := 0
 	for batch := range slices.Chunk(agents, batchSize) {
-		ids := make([]string, len(batch))
-		for i, a := range batch {
-			ids[i] = a.ID
-		}
-		lists, err := scom.Failover(ctx, ids)
+		ids := lists.Map(batch, func(a Agent) string { return a.ID })
+		failovers, err := scom.Failover(ctx, ids)
 		if err != nil {
 			return nil, fmt.Errorf("read the failover servers after %d of %d agents: %w", done, len(agents), err)
 		}
 		for _, a := range batch {
-			if list, is := lists[a.ID]; is {
+			if list, is := failovers[a.ID]; is {
 				a.Failover = list
 				loaded = append(loaded, a)
 			}
@@ -262,10 +260,7 @@ func (a Agent) hasServers(primary string, failover []string) bool {
 }
 
 func foldAndSort(names []string) []string {
-	all := make([]string, len(names))
-	for i, n := range names {
-		all[i] = foldCase(n)
-	}
+	all := lists.Map(names, foldCase)
 	slices.Sort(all)
 	return all
 }

@@ -19,6 +19,7 @@ import (
 	"scomconnector/cluster/peer"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 )
 
 // runningNode holds the status of the node that runs on this machine. A nil *runningNode means that
@@ -40,12 +41,10 @@ func (r *runningNode) logOnPauseReason() string {
 			return "authentication failed for " + n.Account
 		}
 	}
-	for _, c := range r.status.SCOM {
-		if c.State == "failing" && c.LastError != "" && alert.Cause(c.Cause).MayLockAccount() {
-			return c.LastError
-		}
-	}
-	return ""
+	c, _ := lists.Find(r.status.SCOM, func(c v1.Console) bool {
+		return c.State == "failing" && c.LastError != "" && alert.Cause(c.Cause).MayLockAccount()
+	})
+	return c.LastError
 }
 
 // lateness returns the longest measured delay between a change in SCOM and its appearance in a
