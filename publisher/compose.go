@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 )
 
 // Composer is implemented by a Kind that builds its own request bodies, instead of concatenating
@@ -81,11 +82,7 @@ func (a *attempt) splitForComposer(pieces [][]int) [][]int {
 }
 
 func (a *attempt) events(piece []int) []alert.Event {
-	events := make([]alert.Event, len(piece))
-	for k, i := range piece {
-		events[k] = a.batch[i]
-	}
-	return events
+	return lists.Map(piece, func(i int) alert.Event { return a.batch[i] })
 }
 
 // CompactJSON encodes v as JSON without HTML escaping, which would multiply the size of some texts.

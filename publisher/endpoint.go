@@ -1,6 +1,7 @@
 package publisher
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"net"
@@ -86,9 +87,7 @@ func newEndpoint(cfg EndpointConfig, destCfg Config, conns *connSet) (*endpoint,
 	if destCfg.Kind != nil {
 		ep.displayURL = Origin(cfg.URL)
 	}
-	if ep.name == "" {
-		ep.name = ep.displayURL
-	}
+	ep.name = cmp.Or(ep.name, ep.displayURL)
 
 	if cfg.ProxyURL != "" {
 		if _, _, err := net.SplitHostPort(cfg.ProxyURL); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/netfault"
 )
 
@@ -52,10 +53,7 @@ func (d *Destination) Status() []EndpointStatus {
 	d.mu.Unlock()
 
 	now := time.Now()
-	statuses := make([]EndpointStatus, len(d.endpoints))
-	for i, ep := range d.endpoints {
-		statuses[i] = ep.status(now)
-	}
+	statuses := lists.Map(d.endpoints, func(ep *endpoint) EndpointStatus { return ep.status(now) })
 
 	// If the endpoint in use is failing, the destination counts as down. One failed probe is not
 	// enough evidence for that.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/retry"
 )
 
@@ -289,12 +290,7 @@ func (q *RetryQueue) StartProbing(outage *alert.Outage, now time.Time, pause tim
 	q.nextProbe = now.Add(pause)
 	q.nextUntriedProbe = now.Add(pause)
 
-	tried := 0
-	for _, x := range q.entries {
-		if x.awaitsRecovery && x.probes > 0 {
-			tried++
-		}
-	}
+	tried := lists.Count(q.entries, func(x *entry) bool { return x.awaitsRecovery && x.probes > 0 })
 	eventsMayBeAtFault := tried < minRejectedToSuspectEndpoint || isContentRejection(outage.Status)
 	if outage.HoldsOneAlert || outage.RetryAfter == 0 && outage.Status != http.StatusUnauthorized && eventsMayBeAtFault {
 		q.nextUntriedProbe = now.Add(min(MinPause, pause))

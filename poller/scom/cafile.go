@@ -43,9 +43,7 @@ func (r *trustedCerts) verify(s tls.ConnectionState, host string) error {
 	if err != nil {
 		return err
 	}
-	if s.ServerName != "" {
-		host = s.ServerName
-	}
+	host = cmp.Or(s.ServerName, host)
 	if len(s.PeerCertificates) == 0 {
 		return errors.New("the server presented no certificate")
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/scom/rest"
 )
 
@@ -48,13 +49,9 @@ func (c *Client) ExpectGroup(group string) {
 // console's host serves as that name. The console with this host belongs to the management group by
 // definition, so BindHost admits it for use. It does nothing if several consoles have this host.
 func (c *Client) BindHost(host string) {
-	var named []*console
-	for _, con := range c.consoles {
-		if strings.EqualFold(con.conf.Name, host) ||
-			strings.HasPrefix(strings.ToLower(con.conf.Name), strings.ToLower(host)+":") {
-			named = append(named, con)
-		}
-	}
+	named := lists.Filter(c.consoles, func(con *console) bool {
+		return strings.EqualFold(con.conf.Name, host) || strings.HasPrefix(strings.ToLower(con.conf.Name), strings.ToLower(host)+":")
+	})
 	if len(named) == 1 && named[0].currentAdmission() == unchecked {
 		named[0].setAdmission(admitted)
 	}

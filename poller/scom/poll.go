@@ -1,6 +1,7 @@
 package scom
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -335,7 +336,5 @@ func (c *console) recordRowCount(s *session, q alert.Query, rows int) {
 func (c *console) recordNoAlerts() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.noAlertsSince.IsZero() {
-		c.noAlertsSince = time.Now()
-	}
+	c.noAlertsSince = cmp.Or(c.noAlertsSince, time.Now())
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/scom/rest"
 )
 
@@ -307,9 +308,5 @@ func (l *workflowLookUp) alertsWithUnknownRule(alerts []alert.WorkflowRef) []ale
 }
 
 func idsOf(alerts []alert.WorkflowRef) []alert.ID {
-	ids := make([]alert.ID, len(alerts))
-	for i, a := range alerts {
-		ids[i] = a.ID
-	}
-	return ids
+	return lists.Map(alerts, func(a alert.WorkflowRef) alert.ID { return a.ID })
 }

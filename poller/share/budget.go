@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"scomconnector/poller/kit/lists"
 )
 
 // Budget accounts for the time that SCOM spends on the queries of all pipelines that read one SCOM
@@ -99,12 +101,7 @@ func (b *Budget) HasCapacity() bool {
 // hasCapacityLocked is HasCapacity for a caller that holds b.mu. It does not count queries that are
 // blocked by their destinations: SCOM does not work on them, and they may last for minutes.
 func (b *Budget) hasCapacityLocked() bool {
-	working := 0
-	for _, rd := range b.backlog {
-		if !rd.waitsForDestinations() {
-			working++
-		}
-	}
+	working := lists.Count(b.backlog, func(rd *round) bool { return !rd.waitsForDestinations() })
 	return working < MaxConcurrentBacklog
 }
 

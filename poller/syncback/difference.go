@@ -11,6 +11,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 // Difference is an alert that has ended (was closed or resolved) at the destination, but is still
@@ -165,10 +166,7 @@ func (w *Worker) querySCOM(ctx context.Context, closes []*trackedRequest) {
 	})
 
 	for chunk := range slices.Chunk(closes, alert.MaxQueryIDs) {
-		var ids []alert.ID
-		for _, r := range chunk {
-			ids = append(ids, r.Alert)
-		}
+		ids := lists.Map(chunk, func(r *trackedRequest) alert.ID { return r.Alert })
 		open, err := w.OpenInSCOM(ctx, ids)
 		if err != nil { // the pipelines that poll SCOM already report its faults
 			return

@@ -74,9 +74,7 @@ func (w *Window) EarliestRead() alert.Millis { return max(w.cursor.Add(-w.cfg.Ov
 // Next returns the query to send now. serverNow is the estimate of SCOM's clock, or zero if it is
 // unknown.
 func (w *Window) Next(now time.Time, serverNow alert.Millis) Plan {
-	if w.firstQueryAt.IsZero() {
-		w.firstQueryAt = now
-	}
+	w.firstQueryAt = cmp.Or(w.firstQueryAt, now)
 	p := w.choosePlan(now, serverNow)
 	p.SettledUpTo = w.completeAt.Add(-w.cfg.Overlap - w.cfg.SettleDelay)
 	if now.Before(w.clockStep.until) && (!w.catchingUp || w.clockStep.settledUpTo < p.SettledUpTo) {
@@ -207,9 +205,7 @@ func (w *Window) firstReadPlan(serverNow alert.Millis) Plan {
 	if serverNow == 0 {
 		return DatePlan
 	}
-	if w.firstLookbackFrom == 0 {
-		w.firstLookbackFrom = serverNow.Add(-w.cfg.InitialLookback)
-	}
+	w.firstLookbackFrom = cmp.Or(w.firstLookbackFrom, serverNow.Add(-w.cfg.InitialLookback))
 	if len(w.firstReadParts) > 0 {
 		return Plan{Kind: KindFirstReadPart, Query: w.firstReadParts[0].Query(), SlicesLeft: len(w.firstReadParts)}
 	}

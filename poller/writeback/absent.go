@@ -1,6 +1,7 @@
 package writeback
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -50,9 +51,7 @@ func withoutIDs(all, ids []alert.ID) []alert.ID {
 // account, the request waits longer, up to giveUpTimeout.
 func (w *Writer) handleAbsentAlert(q Request, rejection alert.WriteRejection, snap snapshot) []RequestResult {
 	p := w.progressOf(q.ID)
-	if p.absentSince.IsZero() {
-		p.absentSince = snap.queryStart
-	}
+	p.absentSince = cmp.Or(p.absentSince, snap.queryStart)
 	switch absentFor := snap.queryStart.Sub(p.absentSince); {
 	case absentFor < absenceTimeout || snap.hidesAlerts() && absentFor < giveUpTimeout:
 		p.notBefore = snap.queryStart.Add(min(max(absentFor/2, retryDelay), recheckInterval))

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 )
 
 // writeFields writes the alert fields that a request sets, unless they have been written already.
@@ -97,9 +98,6 @@ func fieldsInDoubtReason(q Request, a *alert.Alert) string {
 }
 
 func fieldNames(fields []alert.Field) string {
-	var list []string
-	for _, f := range fields {
-		list = append(list, f.Name)
-	}
+	list := lists.Map(fields, func(f alert.Field) string { return f.Name })
 	return strings.Join(list, ", ")
 }

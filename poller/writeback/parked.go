@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/retry"
 )
 
@@ -47,10 +48,7 @@ func (w *Writer) watchParked(ctx context.Context) {
 			continue
 		}
 
-		var ids []string
-		for _, q := range obsolete {
-			ids = append(ids, q.ID)
-		}
+		ids := lists.Map(obsolete, func(q ParkedRequest) string { return q.ID })
 		if err := w.parked.Discard(ctx, ids); err != nil { // the next review finds them again
 			w.log.Debug("parked close requests could not be removed", "error", err)
 			continue

@@ -1,6 +1,7 @@
 package writeback
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -73,9 +74,7 @@ func unhealthyReason(reason string) string {
 // isHopeless reports whether a request has failed for a day while other requests succeed. The day
 // is counted from the first call of isHopeless for the request.
 func (w *Writer) isHopeless(p *requestProgress) bool {
-	if p.failingSince.IsZero() {
-		p.failingSince = time.Now()
-	}
+	p.failingSince = cmp.Or(p.failingSince, time.Now())
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return time.Since(p.failingSince) >= giveUpTimeout && time.Since(w.lastSuccess) < recentSuccessAge
@@ -89,9 +88,7 @@ func (w *Writer) trackErrorResponse(p *requestProgress, n int, err error) bool {
 		p.errorsSince = time.Time{}
 		return false
 	}
-	if p.errorsSince.IsZero() {
-		p.errorsSince = time.Now()
-	}
+	p.errorsSince = cmp.Or(p.errorsSince, time.Now())
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	since := time.Since(p.errorsSince)

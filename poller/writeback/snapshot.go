@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 )
 
 // snapshot holds the alerts of a group of requests, as SCOM returned them to one query.
@@ -89,11 +90,7 @@ func (w *Writer) read(ctx context.Context, ids, controls []alert.ID) (snapshot, 
 	// queryStart and serverDate describe the same moment.
 	snap.queryStart = time.Now().Add(-response.Duration)
 	snap.controlAlerts = len(controls)
-	for _, id := range controls {
-		if snap.contains(id) {
-			snap.controlsReturned++
-		}
-	}
+	snap.controlsReturned = lists.Count(controls, snap.contains)
 	return snap, nil
 }
 

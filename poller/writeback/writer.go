@@ -134,7 +134,7 @@ func New(cfg Config, deps Deps) *Writer {
 	w := &Writer{
 		cfg: cfg, target: deps.Target, outbox: deps.Outbox,
 		parked: deps.Parked,
-		log:    deps.Log, metrics: deps.Metrics, rand: deps.Rand,
+		log:    cmp.Or(deps.Log, hclog.NewNullLogger()), metrics: deps.Metrics, rand: deps.Rand,
 		progress: make(map[string]*requestProgress), slowRequests: make(map[string]bool),
 		completedBySlow: make(map[string]bool),
 		newWork:         [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)},
@@ -156,9 +156,6 @@ func New(cfg Config, deps Deps) *Writer {
 	w.isOutdated = deps.IsOutdated
 	if w.isOutdated == nil {
 		w.isOutdated = func(alert.Version) bool { return false }
-	}
-	if w.log == nil {
-		w.log = hclog.NewNullLogger()
 	}
 	if w.metrics == nil {
 		w.metrics = NewMetrics(nil)

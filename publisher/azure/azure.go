@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 
+	"scomconnector/poller/kit/lists"
 	"scomconnector/publisher"
 )
 
@@ -84,12 +85,8 @@ func (c Config) Open(sessionCfg publisher.SessionConfig) (publisher.Session, err
 }
 
 func (c Config) validate(target *url.URL) error {
-	logOnMethods := 0
-	for _, set := range []bool{c.ClientSecret != "", c.ClientCertFile != "", c.ManagedIdentity} {
-		if set {
-			logOnMethods++
-		}
-	}
+	configured := []bool{c.ClientSecret != "", c.ClientCertFile != "", c.ManagedIdentity}
+	logOnMethods := lists.Count(configured, func(isSet bool) bool { return isSet })
 
 	switch {
 	case target.Scheme != "https":

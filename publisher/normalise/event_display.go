@@ -10,6 +10,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 // This file has the texts that the shapes share for display: on a pager, in a chat or in a ticket.
@@ -98,11 +99,7 @@ type Field = struct{ Name, Text string }
 // MappedFields returns the custom fields that Mapping has added, each shortened to limit
 // characters.
 func (e *Event) MappedFields(limit int) []Field {
-	mapped := make([]Field, len(e.Custom))
-	for i, c := range e.Custom {
-		mapped[i] = Field{Name: c.Name, Text: ClipChars(c.Text(), limit)}
-	}
-	return mapped
+	return lists.Map(e.Custom, func(c CustomField) Field { return Field{Name: c.Name, Text: ClipChars(c.Text(), limit)} })
 }
 
 // AppendUnlessMapped appends a comma and a JSON member, unless text is empty or Mapping has added a

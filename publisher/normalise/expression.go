@@ -17,6 +17,7 @@ import (
 	"github.com/expr-lang/expr/vm"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 )
 
 // Limits of one expression, which keep a mistake in the settings from making alerts expensive to
@@ -214,12 +215,7 @@ func UsedNames(text string) []string {
 // usesWholeEvent reports whether the expression uses event other than as event.NAME, as in
 // "let e = event; e.title".
 func (v *inspector) usesWholeEvent() bool {
-	mentions := 0
-	for _, name := range v.names {
-		if name == "event" {
-			mentions++
-		}
-	}
+	mentions := lists.Count(v.names, func(name string) bool { return name == "event" })
 	return mentions > len(v.eventMembers)
 }
 

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/expr-lang/expr/ast"
+
+	"scomconnector/poller/kit/lists"
 )
 
 // displayFields hold the names that people copy from a screen, where surplus white space is
@@ -43,9 +45,7 @@ func inOneLine(n ast.Node) ast.Node {
 		return &ast.StringNode{Value: OneLine(x.Value)}
 	case *ast.ArrayNode:
 		list := &ast.ArrayNode{}
-		for _, element := range x.Nodes {
-			list.Nodes = append(list.Nodes, inOneLine(element))
-		}
+		list.Nodes = lists.Map(x.Nodes, inOneLine)
 		return list
 	}
 	return callNode(n, func(v any) any { return mapTexts(v, OneLine) }, n)

@@ -178,12 +178,7 @@ func isLabel(s string) bool {
 	if s == "" || len(s) > 63 || s[0] == '-' || s[len(s)-1] == '-' {
 		return false
 	}
-	for _, r := range s {
-		if !isLabelRune(r) {
-			return false
-		}
-	}
-	return !isCommonName(s)
+	return !strings.ContainsFunc(s, func(r rune) bool { return !isLabelRune(r) }) && !isCommonName(s)
 }
 
 // isLabelRune reports whether r may occur in a label. It accepts the letters of any script, as

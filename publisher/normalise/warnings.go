@@ -3,6 +3,8 @@ package normalise
 import (
 	"slices"
 	"strings"
+
+	"scomconnector/poller/kit/lists"
 )
 
 // Warning describes a probable mistake in settings that compile.
@@ -31,10 +33,7 @@ func (n *Normaliser) Warnings() []Warning {
 
 // warningsFor returns the findings from compiling the expression, as warnings about the setting key.
 func (x *expression) warningsFor(key string) []Warning {
-	var warnings []Warning
-	for _, err := range x.neverTrue {
-		warnings = append(warnings, Warning{Key: key, Text: err.Error(), Invalid: true})
-	}
+	warnings := lists.Map(x.neverTrue, func(err error) Warning { return Warning{Key: key, Text: err.Error(), Invalid: true} })
 	for _, text := range x.warnings {
 		warnings = append(warnings, Warning{Key: key, Text: text})
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/syncback"
 )
 
@@ -144,10 +145,7 @@ func (c *cachedIncident) sameState(i incident) bool {
 // lookUpRequests returns a state without a phase for each of our alerts in the incident. Such a
 // state makes syncback look the alert up.
 func (c *cachedIncident) lookUpRequests(urgent bool) (states []syncback.State) {
-	for _, a := range c.ourAlerts {
-		states = append(states, syncback.State{Key: a.Key, Urgent: urgent})
-	}
-	return states
+	return lists.Map(c.ourAlerts, func(a incidentAlert) syncback.State { return syncback.State{Key: a.Key, Urgent: urgent} })
 }
 
 // readChanged returns the states of our open alerts in a changed incident. For alerts that have

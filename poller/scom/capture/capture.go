@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"scomconnector/poller/kit/lists"
 )
 
 // Limits on the bytes that are kept of one body and of all bodies, counted before masking. A
@@ -106,9 +108,7 @@ func (l *Log) add(w *watchedBody) {
 	for _, name := range slices.Sorted(maps.Keys(w.resp.Header)) {
 		response.Headers = append(response.Headers, m.keepIfMatches(identifierPattern, name))
 	}
-	for _, c := range w.resp.Cookies() {
-		response.Cookies = append(response.Cookies, m.keepIfMatches(identifierPattern, c.Name))
-	}
+	response.Cookies = lists.Map(w.resp.Cookies(), func(c *http.Cookie) string { return m.keepIfMatches(identifierPattern, c.Name) })
 
 	body := w.firstBytes.Bytes()[:min(w.firstBytes.Len(), maxTotalBytes-l.keptBytes)]
 	l.keptBytes += len(body)

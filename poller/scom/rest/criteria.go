@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 )
 
 // Criteria are filter expressions in the syntax of the SDK's MonitoringAlertCriteria. As in
@@ -92,10 +93,7 @@ const NoAlertsCriteria = "(ResolutionState < '0')"
 
 // IDCriteria selects the alerts with these ids that also match extraCriteria, which may be empty.
 func IDCriteria(ids []alert.ID, extraCriteria string) string {
-	quoted := make([]string, len(ids))
-	for i, id := range ids {
-		quoted[i] = "'" + id.String() + "'"
-	}
+	quoted := lists.Map(ids, func(id alert.ID) string { return "'" + id.String() + "'" })
 	text := "Id IN (" + strings.Join(quoted, ",") + ")"
 	if extraCriteria != "" {
 		text = "(" + text + ") AND " + extraCriteria

@@ -11,6 +11,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 // The paths that describe a workflow, which is SCOM's term for a rule or monitor that raises
@@ -124,10 +125,7 @@ func (n workflowNames) toWorkflow() (alert.Workflow, error) {
 // RuleCriteria selects, among the given alerts, those that one of the given rules or monitors has
 // raised.
 func RuleCriteria(alerts []alert.ID, rules []alert.ID) string {
-	each := make([]string, len(rules))
-	for i, id := range rules {
-		each[i] = "MonitoringRuleId = '" + id.String() + "'"
-	}
+	each := lists.Map(rules, func(id alert.ID) string { return "MonitoringRuleId = '" + id.String() + "'" })
 	return "(" + IDCriteria(alerts, "("+strings.Join(each, " OR ")+")") + ")"
 }
 

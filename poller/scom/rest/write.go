@@ -13,6 +13,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 )
 
 // This file holds the assumptions about changing alerts in SCOM. Those about reading are in
@@ -37,10 +38,7 @@ var lenientJSON = json.JoinOptions(
 // SetStatesRequest returns the body of a request to PathSetStates, which sets the resolution state
 // of alerts.
 func SetStatesRequest(ids []alert.ID, state uint8, comment string) ([]byte, error) {
-	texts := make([]string, len(ids))
-	for i, id := range ids {
-		texts[i] = id.String()
-	}
+	texts := lists.Map(ids, alert.ID.String)
 	return json.Marshal(struct {
 		IDs     []string `json:"alertIds"`
 		State   int      `json:"resolutionState"`

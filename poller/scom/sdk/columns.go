@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"scomconnector/poller/kit/lists"
 )
 
 // These lists name the columns that the gateway offers for alerts and events. Apart from
@@ -29,13 +31,9 @@ var (
 // supportedColumns returns the columns that occur in properties, the property names of the
 // installed SDK.
 func supportedColumns(columns, properties []string) []string {
-	var list []string
-	for _, c := range columns {
-		if slices.ContainsFunc(properties, func(p string) bool { return strings.EqualFold(p, c) }) {
-			list = append(list, c)
-		}
-	}
-	return list
+	return lists.Filter(columns, func(c string) bool {
+		return slices.ContainsFunc(properties, func(p string) bool { return strings.EqualFold(p, c) })
+	})
 }
 
 // selectColumns returns the ID column and the requested columns. Like SCOM's web console, it

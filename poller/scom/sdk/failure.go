@@ -13,6 +13,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/scom/rest"
 )
 
@@ -56,10 +57,7 @@ func joinMessages(all []exception) string {
 // joinTypes joins the type names of exceptions. The client uses these names to recognise why SCOM
 // has rejected a change.
 func joinTypes(all []exception) string {
-	var names []string
-	for _, e := range all {
-		names = append(names, e.Type)
-	}
+	names := lists.Map(all, func(e exception) string { return e.Type })
 	return strings.Join(names, " ")
 }
 

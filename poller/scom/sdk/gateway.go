@@ -52,9 +52,7 @@ type Gateway struct {
 
 // New returns a Gateway. It starts no process until the first log-on.
 func New(c Config) *Gateway {
-	if c.Log == nil {
-		c.Log = hclog.NewNullLogger()
-	}
+	c.Log = cmp.Or(c.Log, hclog.NewNullLogger())
 	c.Server = cmp.Or(c.Server, "localhost")
 	g := &Gateway{
 		cfg:          c,

@@ -1,6 +1,7 @@
 package sdk
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -135,9 +136,7 @@ func (t *tableWriter) addRow(row []byte) error {
 		t.buf = append(t.buf, ',')
 	}
 	t.buf = append(t.buf, row...)
-	if t.flushedAt.IsZero() {
-		t.flushedAt = time.Now()
-	}
+	t.flushedAt = cmp.Or(t.flushedAt, time.Now())
 	// Flush after a second even if the buffer is not full, since a client abandons a stalled response.
 	if len(t.buf) < flushBytes && time.Since(t.flushedAt) < time.Second {
 		return nil
