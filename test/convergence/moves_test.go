@@ -24,6 +24,8 @@ type ports struct {
 	inUse  int // by the leader's settings at the last look. Between two requests, receiver.open belongs to it
 	active int // receiver.open belongs to it
 	others map[int]map[string]bool
+	// movedAt is when a move was last ordered or seen.
+	movedAt time.Time
 	// left has the keys that were open at a port when another port was used, and that got no event at this port since.
 	left map[int]map[string]bool
 }
@@ -41,6 +43,7 @@ func (s *site) move(d *destination) {
 		d.change(func() {
 			d.ports.opened++
 			d.moves = d.ports.opened
+			d.ports.movedAt = time.Now()
 		})
 		go d.server.Serve(s.listen(d.address()))
 	}
@@ -84,6 +87,9 @@ func (r *receiver) answerAtPort(req *http.Request, body []byte) (status int, ans
 func (c config) followMoves() {
 	for _, d := range c.active() {
 		d.change(func() {
+			if d.ports.inUse != d.moves {
+				d.ports.movedAt = time.Now()
+			}
 			d.ports.inUse = d.moves
 			d.usePort(d.moves)
 			d.leaveOtherPorts()
@@ -98,10 +104,18 @@ func (d difference) leftBehind() (left bool) {
 	return left && d.ended()
 }
 
-// awaitsResend reports whether a new receiver may lack the alert until a mute or maintenance mode ends.
+// awaitsResend reports whether a receiver may lack the alert, or its last changes, until a mute or maintenance mode ends. After a move
+// back, the connector cannot tell that the receiver has the alert already.
 func (d difference) awaitsResend() bool {
-	muted := time.Since(d.mutedUntil(d.alert, d.destination.receiver)) < unpolled
-	return !d.ended() && (muted || d.alert.now().InMaintenance) && len(d.received) > 0 && d.lastOpenedElsewhere()
+	r := d.destination.receiver
+	muted := time.Since(d.mutedUntil(d.alert, r)) < unpolled
+	isWithheld := muted || d.alert.now().InMaintenance
+	if d.ended() || !isWithheld || len(d.received) == 0 {
+		return false
+	}
+	var hasMoved bool
+	r.change(func() { hasMoved = d.last().at.Before(r.ports.movedAt) })
+	return hasMoved || d.lastOpenedElsewhere()
 }
 
 // checkMoves demands, while the status is OK, that a new receiver has each alert that is open at an earlier one, whatever the Filter says.
@@ -159,6 +173,25 @@ func TestANewReceiverGetsTheOpenAlertsAndTheirClosesThroughAnOutageAndACrash(t *
 			s.expectOpen(to, excluded, false)
 		})
 	}
+}
+
+func TestAfterAMoveBackAChangeInMaintenanceModeArrivesWhenThatEnds(t *testing.T) {
+	keyedStory(t, 1, lam, sending{}, func(s *site, to destination) {
+		a := s.delivered()
+		s.do((*site).enterMaintenance, a)
+		apply((*site).move)(s)
+		s.pass(moment)
+		s.putSettings(s.nodes[0], "rollback", s.versions[0], 2)
+		s.pass(moment)
+		s.do(setState(acknowledged), a)
+
+		s.do((*site).toggleMaintenance, a)
+		s.pass(2 * time.Minute)
+		_, received := to.state(to.key(a))
+		if last := received[len(received)-1]; last.port != 0 || !last.modified.Equal(a.now().LastModified) {
+			s.fail(a.name, "the last event is %+v", last)
+		}
+	})
 }
 
 func TestANewReceiverGetsMutedAlertsAfterTheMuteOrOnAnOrder(t *testing.T) {
