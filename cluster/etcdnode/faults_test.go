@@ -35,7 +35,8 @@ func overFake(t *testing.T, f func(t *testing.T, r *rig, c *clustertest.Cluster)
 
 func sent(i int) state.Commit {
 	id := alert.ID{byte(i >> 16), byte(i >> 8), byte(i), 7}
-	return state.Commit{Pipeline: "alerts/default", Cursor: alert.Millis(1000 + i), Sent: clustertest.Sent(alert.Version{ID: id, LastModified: alert.Millis(1000 + i)})}
+	v := alert.Version{ID: id, LastModified: alert.Millis(1000 + i)}
+	return state.Commit{Pipeline: "alerts/default", Cursor: v.LastModified, Sent: clustertest.Sent(v)}
 }
 
 func must(t *testing.T, n cluster.Coordinator, op state.Op) state.Result {

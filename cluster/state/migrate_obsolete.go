@@ -11,7 +11,7 @@ type obsolete struct{}
 func (obsolete) kind() opKind { return kindOldDowngrade }
 
 func skipObsolete(f *codec) Op {
-	f.in.rest()
+	f.in.skipRest()
 	return obsolete{}
 }
 
@@ -41,7 +41,7 @@ var oldPasswordMarksCodec = partCodec{
 	list:   func(*State) []Part { return nil },
 	encode: func(*State, Part, []byte) ([]byte, bool) { return nil, false },
 	load: func(_ *State, _ Part, _ uint64, r *reader) error {
-		r.rest()
+		r.skipRest()
 		return nil
 	},
 	remove: func(*State, Part) {},

@@ -62,7 +62,7 @@ func (in *recordReader) readState() (contents, error) {
 	d.configs, errs[3] = readRecords(in, recordConfig, counts.configs, (*codec).config)
 	d.logons, errs[4] = readRecords(in, recordLogon, counts.logons, (*codec).logon)
 	d.logons = d.logons.withoutAttempts()
-	_, errs[5] = readRecords(in, recordOldPasswordMark, counts.oldPasswordMarks, func(f *codec, _ *struct{}) { f.in.rest() })
+	_, errs[5] = readRecords(in, recordOldPasswordMark, counts.oldPasswordMarks, func(f *codec, _ *struct{}) { f.in.skipRest() })
 	d.mutes, errs[6] = readRecords(in, recordMute, counts.mutes, (*codec).storedMute)
 	if err := cmp.Or(errs[:]...); err != nil {
 		return d, err

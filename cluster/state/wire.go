@@ -159,7 +159,7 @@ func (r *reader) raw(n int) []byte {
 	return b
 }
 
-func (r *reader) rest() []byte { return r.raw(len(r.unread)) }
+func (r *reader) skipRest() { r.unread = nil }
 
 // bytes returns a copy, because the log may reuse its buffer. It returns nil for an empty value.
 func (r *reader) bytes() []byte {

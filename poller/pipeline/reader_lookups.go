@@ -117,9 +117,10 @@ func (p *Pipeline) attachWorkflow(a *alert.Alert) alert.WorkflowNeed {
 func (r *reader) planLookup(row *row) {
 	policy := &r.pipeline.policy
 	action := row.decision.Action
-	if action == decide.AwaitLookup {
+	switch action {
+	case decide.AwaitLookup:
 		r.scheduleReread(row, rereadAfterLongLookup)
-	} else if action == decide.AwaitLookupBriefly {
+	case decide.AwaitLookupBriefly:
 		r.scheduleReread(row, rereadAfterBriefLookup)
 	}
 

@@ -158,12 +158,13 @@ func TestATimeOutThatCannotBeNarrowedIsAnOutage(t *testing.T) {
 // A wall clock that is set back must not delay the alarm: what is counted from keeps its monotonic reading.
 func TestOutagesAreCountedByTheMonotonicClock(t *testing.T) {
 	now := time.Now()
+	isMonotonic := func(at time.Time) bool { return strings.Contains(at.String(), " m=") }
 	live := liveStatus{faultsCountedAt: now}
 	live.onPollFailed(&alert.Fault{AllConsolesFailed: true, Err: errors.New("switched off")}, now, 0, false)
-	if since := live.scomDownSince(); since == since.Round(0) {
+	if since := live.scomDownSince(); !isMonotonic(since) {
 		t.Errorf("counted from %v, want a monotonic reading", since)
 	}
-	if since := live.onPollSucceeded(now.Add(time.Minute)); since == since.Round(0) {
+	if since := live.onPollSucceeded(now.Add(time.Minute)); !isMonotonic(since) {
 		t.Errorf("the outage began at %v, want a monotonic reading", since)
 	}
 }

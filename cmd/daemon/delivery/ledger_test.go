@@ -55,7 +55,8 @@ func TestTheLedgerNamesAParkedEntryThatIsTooLarge(t *testing.T) {
 func TestARewindDuringARequestLeavesItsAlertOpen(t *testing.T) {
 	l := testLedger(t)
 	v := alert.Version{ID: alert.ID{1}, LastModified: 9000}
-	if err := l.Commit(t.Context(), pipeline.Commit{FirstReadDone: true, Cursor: 5000, Handled: []ledger.Last{{Version: v, Delivery: ledger.Attempted}}}); err != nil {
+	attempt := []ledger.Last{{Version: v, Delivery: ledger.Attempted}}
+	if err := l.Commit(t.Context(), pipeline.Commit{FirstReadDone: true, Cursor: 5000, Handled: attempt}); err != nil {
 		t.Fatal(err)
 	}
 	if err := l.propose(t.Context(), state.Rewind{Pipeline: l.pipeline, To: 1000}); err != nil {
