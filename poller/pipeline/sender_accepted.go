@@ -68,9 +68,9 @@ func (s *sender) countAccepted(delivery alert.Delivery, counts acceptedCounts) {
 	s.counters.sent.Add(float64(counts.changes))
 	s.pipeline.metrics.reminders.Add(float64(counts.reminders))
 	// Only accepted alerts prove that the destination works. They prove nothing if a webhook
-	// accepts closes at its separate URL while its main URL fails.
+	// accepts closes at its separate URL while its main URL fails, or if a pager still accepts no page.
 	proofs := counts.changes + counts.reminders
-	if delivery.OnlyClosesWork {
+	if delivery.OnlyClosesWork || s.pipeline.live.faults().Page.IsActive() {
 		proofs = 0
 	}
 	s.retryQueue.OnPosted(delivery, proofs, time.Now())

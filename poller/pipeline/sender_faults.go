@@ -60,11 +60,13 @@ func (s *sender) recordRejectedPage(id alert.ID, rejection alert.Rejection) {
 
 // recordFailedPage begins the fault of the pages if one of them is among the failed events, and the
 // failure is not of a kind that passes by itself. A test event or a close can end the outage, but a
-// web firewall may block only the alerts. More such pages do not confirm the fault, because an
-// ordinary outage fails them all.
+// web firewall may block only the alerts. Further pages of the same outage do not confirm the fault,
+// because an ordinary outage fails them all.
 func (s *sender) recordFailedPage(failed []alert.Event, outage *alert.Outage) {
 	i := slices.IndexFunc(failed, func(e alert.Event) bool { return s.isPage(&e) })
-	if i < 0 || outage == nil || s.pipeline.live.faults().Page.IsActive() {
+	faults := s.pipeline.live.faults()
+	isSameOutage := faults.Page.IsActive() && faults.Post.IsActive()
+	if i < 0 || outage == nil || isSameOutage {
 		return
 	}
 	mayPass := ledger.Fault{HTTPStatus: outage.Status}.MayPassByItself()
@@ -99,6 +101,7 @@ func (s *sender) endPostFault() {
 		return
 	}
 	live.editFaults(func(f *ledger.Faults) { f.Post = ledger.Fault{} })
+	s.retryQueue.EndPause()
 	if s.pipeline.onRecovery != nil {
 		s.pipeline.onRecovery()
 	}

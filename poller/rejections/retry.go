@@ -53,6 +53,9 @@ func (q *RetryQueue) Pause(tries int) time.Duration {
 	return min(d, q.backoff(tries))
 }
 
+// EndPause makes a rejected event due at once, because its endpoint may have been repaired.
+func (q *RetryQueue) EndPause() { q.nextTry = time.Time{} }
+
 // backoff returns the configured delay after this number of tries, with jitter.
 func (q *RetryQueue) backoff(tries int) time.Duration {
 	return retry.Backoff(q.cfg.LowerBackoff, q.cfg.UpperBackoff, tries, q.cfg.Random(), 0)

@@ -271,6 +271,56 @@ func TestNeitherATestNorACloseProvesThatAPagerAcceptsAlerts(t *testing.T) {
 	}
 }
 
+func TestAPagersAlarmStaysOpenUntilItAcceptsAnAlert(t *testing.T) {
+	atEach(t, []string{"pagerduty"}, site{settings: `"OutageAlertAfter": 20,`}, func(v *vendorSite, name string) {
+		blocksAlerts := publishertest.RejectRule{If: opensAtPager.Match, Status: http.StatusForbidden}
+		v.server.SetFaults(publishertest.Faults{RejectRules: []publishertest.RejectRule{blocksAlerts}})
+		for _, levelAfterClose := range []v1.Level{v1.Degraded, v1.Stopped} {
+			id := v.group.Raise(diskFull)
+			v.pass(time.Minute)
+			v.closeInSCOM(id)
+			v.pass(3 * time.Minute)
+			v.expectLevel("after the close", levelAfterClose)
+			v.expectMoogsoftAlarms("after the close", "destination-outage-"+name, 5)
+		}
+
+		v.server.SetFaults(publishertest.Faults{})
+		v.raiseAcceptedAlert()
+		v.expectMoogsoftAlarms("after an accepted alert", "destination-outage-"+name, 5, 0)
+	})
+}
+
+func TestAnAcceptedCloseIsNoReasonToParkAPage(t *testing.T) {
+	atEach(t, pagers, site{}, func(v *vendorSite, _ string) {
+		earlier := v.group.Raise(diskFull)
+		v.pass(20 * time.Second)
+		v.server.SetFaults(findsDiskFullInvalid)
+		v.group.Raise(diskFull)
+		v.group.Raise(diskFull)
+		v.pass(30 * time.Second)
+		v.closeInSCOM(earlier)
+		v.pass(time.Minute)
+
+		v.server.SetFaults(publishertest.Faults{})
+		v.pass(7 * time.Minute)
+		v.expectLevel("after the repair", v1.OK)
+	})
+}
+
+func TestARejectedPageIsRetriedAsSoonAsATestIsAccepted(t *testing.T) {
+	atEach(t, []string{"pagerduty"}, site{}, func(v *vendorSite, _ string) {
+		v.change("primary", quick, "") // for the usual UpperTimeoutBound
+		for _, outage := range []time.Duration{3 * time.Minute, 4 * time.Minute, 5 * time.Minute} { // the backoff is random
+			v.server.SetFaults(publishertest.Faults{Status: http.StatusUnprocessableEntity})
+			v.group.Raise(diskFull)
+			v.pass(outage)
+			v.server.SetFaults(publishertest.Faults{})
+			v.pass(25 * time.Second)
+			v.expectLevel("after the repair", v1.OK)
+		}
+	})
+}
+
 func TestMalformedAlertsAmongAcceptedOnesAreNoOutage(t *testing.T) {
 	atEach(t, pagers, site{settings: `"OutageAlertAfter": 20,`}, func(v *vendorSite, name string) {
 		v.server.SetFaults(findsDiskFullInvalid)
