@@ -2,8 +2,9 @@ package ledger
 
 import "scomconnector/poller/alert"
 
-// Entry is the record of one alert at one destination. A pipeline's entries form its delivered map.
-// The zero value describes an alert that the pipeline has never handled.
+// Entry is all that is replicated of one alert at one destination. A pipeline's entries form its
+// delivered map, which despite its name also has alerts that were withheld. The zero value describes
+// an alert that the pipeline has never handled.
 //
 // The two halves are committed separately. Last is committed after the destination has accepted the
 // version. Baseline is committed at once, so that it is not lost while the destination is down.
@@ -88,9 +89,9 @@ func (l Last) InDoubt(v alert.Version) Last {
 	return l.With(v, Resend)
 }
 
-// Baseline is the state of an open alert that people are assumed to know, although it was not sent
-// to the pager or chat. Later rows are compared with it to find out whether the alert has become
-// worse. The zero value means that there is no baseline.
+// Baseline is an earlier state of an alert that is open in SCOM, but withheld or ended at the
+// destination. Kind says why. Later rows are compared with it, to find out whether the alert has
+// become worse or has failed again. The zero value means that there is no baseline.
 type Baseline struct {
 	Kind     BaselineKind
 	Severity alert.Severity

@@ -1,6 +1,7 @@
 // Package pipeline reads alerts from SCOM and delivers them to one destination. The package
-// cmd/daemon/delivery runs one Pipeline for each destination while its node is the leader. Read
-// pipeline.go first, then ports.go for the interfaces, and then reader.go and sender.go.
+// cmd/daemon/delivery runs one Pipeline for each destination while its node is the leader.
+// reader_rows.go shows what happens to one alert, and pipeline.go how a pipeline starts and stops.
+// ports.go has the interfaces.
 //
 // # Guarantees
 //

@@ -7,6 +7,9 @@ import (
 	"scomconnector/poller/decide"
 )
 
+// This file adds the reader's results to the Record, the local history that the trace command reads.
+// No decision depends on it.
+
 // nopRecord is a Record that discards everything, for a pipeline that has no Record.
 type nopRecord struct{}
 
