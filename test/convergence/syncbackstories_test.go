@@ -94,6 +94,25 @@ func TestAnOldResolveClosesNothingWhileTheVendorProcessesTheReopening(t *testing
 	})
 }
 
+func TestAResolveFromBeforeARulesNextFailureClosesNothing(t *testing.T) {
+	syncBackStory(t, 1, bothVendors, func(s *site, to destination) {
+		a := s.delivered()
+		to.account.usual.EventDelay = 2 * time.Minute
+		to.account.SetConditions(to.account.usual)
+		s.do(byScript(resolved), a)
+		s.resolveThere(to, a) // before the vendor has processed the connector's resolve
+		s.pass(3 * time.Minute)
+		s.do((*site).repeat, a)
+		s.kill(s.nodes[0]) // the next start compares all alerts
+		s.start(s.nodes[0])
+		s.pass(4 * time.Minute)
+		s.expectState(a, resolved)
+		s.resolveThere(to, a)
+		s.pass(moment)
+		s.expectState(a, scomtest.Closed)
+	})
+}
+
 func TestAnAcknowledgementAtAnotherPagerHidesNoReopening(t *testing.T) {
 	storyWithAccounts(t, 1, pagerDuty, []string{"ops", "dba"}, func(s *site, to []destination) {
 		reopen := func(a *alert) { // no poll shows this close
