@@ -2,6 +2,7 @@ package state
 
 import (
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -41,8 +42,9 @@ func codeList[T any](f *codec, list *[]T, minBytes int, codeElem func(*codec, *T
 		return
 	}
 
-	*list = nil
-	for range f.in.count(minBytes) {
+	n := f.in.count(minBytes)
+	*list = slices.Grow([]T(nil), min(n, 1000)) // a damaged count must not allocate much
+	for range n {
 		*list = append(*list, *new(T))
 		codeElem(f, &(*list)[len(*list)-1])
 		if f.in.err != nil {

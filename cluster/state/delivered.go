@@ -3,6 +3,7 @@ package state
 import (
 	"bytes"
 	"encoding/binary"
+	"math/bits"
 	"slices"
 
 	"scomconnector/poller/alert"
@@ -76,8 +77,52 @@ func sliceOf(id alert.ID) int { return int(shardOf(id))*slicesPerShard + int(id[
 func compareIDs(a, b alert.ID) int { return bytes.Compare(a[:], b[:]) }
 
 // searchEntries returns the index of id in list, or its insertion point, and whether it was found.
+// IDs are mostly random, so the search guesses the index from the ID's value, and usually touches
+// only one or two cache lines. From the guess it gallops in doubling steps, and then bisects.
 func searchEntries(list []deliveredEntry, id alert.ID) (int, bool) {
-	return slices.BinarySearchFunc(list, id, func(e deliveredEntry, id alert.ID) int { return compareIDs(e.id, id) })
+	wantHigh := binary.BigEndian.Uint64(id[:8])
+	wantLow := binary.BigEndian.Uint64(id[8:])
+	before := func(i int) bool {
+		high := binary.BigEndian.Uint64(list[i].id[:8])
+		if high != wantHigh {
+			return high < wantHigh
+		}
+		return binary.BigEndian.Uint64(list[i].id[8:]) < wantLow
+	}
+
+	// Drops the first digit, which the whole slice shares.
+	guess, _ := bits.Mul64(wantHigh*slicesPerShard, uint64(len(list)))
+	lo := int(guess)
+	hi := len(list)
+	if lo < hi && before(lo) {
+		lo++
+		for step := 2; lo+step < hi; step *= 2 {
+			if !before(lo + step) {
+				hi = lo + step
+				break
+			}
+			lo += step + 1
+		}
+	} else {
+		hi = lo
+		lo = 0
+		for step := 2; hi-step >= 0; step *= 2 {
+			if before(hi - step) {
+				lo = hi - step + 1
+				break
+			}
+			hi -= step
+		}
+	}
+
+	for lo < hi {
+		if mid := int(uint(lo+hi) >> 1); before(mid) {
+			lo = mid + 1
+		} else {
+			hi = mid
+		}
+	}
+	return lo, lo < len(list) && list[lo].id == id
 }
 
 // get returns the alert's entry, or the zero value.

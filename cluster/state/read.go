@@ -108,6 +108,13 @@ func (s *State) Pipeline(name string) (info PipelineInfo, ok bool) {
 	return s.pipelines.get(name).info(name), s.pipelines[name] != nil
 }
 
+// HasStarted returns PipelineInfo.Started, cheaply enough to be called for each alert.
+func (s *State) HasStarted(pipeline string) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.pipelines.get(pipeline).started
+}
+
 // CountDeliveredSince counts the open alerts whose delivered version was last modified at or after
 // to. A Rewind to that time sends them again. It scans the whole delivered map.
 func (s *State) CountDeliveredSince(pipeline string, to alert.Millis) int {

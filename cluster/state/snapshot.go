@@ -150,8 +150,9 @@ func (p *pipelineSnapshot) write(out *recordWriter) {
 	f.size(&p.entryCount, &parkedCount)
 	f.sendRequests(&p.sendRequests, snapshotVersion)
 	out.writeRecord(recordPipeline, f.out)
+	var scratch Commit
 	for shard := range ShardCount {
-		if body := p.shards.appendShard(out.body(), uint8(shard)); body != nil {
+		if body := p.shards.appendShard(out.body(), uint8(shard), &scratch); body != nil {
 			out.writeRecord(recordVersions, body)
 		}
 	}

@@ -60,12 +60,13 @@ func (d *deliveredMap) install(f *codec, changes []Commit) error {
 func (s *State) EncodeShard(pipeline string, shard uint8) []byte {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.pipelines.get(pipeline).delivered.shards.appendShard([]byte(shardPrefix), shard)
+	return s.pipelines.get(pipeline).delivered.shards.appendShard([]byte(shardPrefix), shard, new(Commit))
 }
 
-// appendShard appends the entries of a shard to dst. It returns nil if there are none.
-func (a *shards) appendShard(dst []byte, shard uint8) []byte {
-	c := Commit{Forget: minMillis}
+// appendShard appends the entries of a shard to dst. It returns nil if there are none. It overwrites
+// c, whose lists a snapshot reuses for all shards.
+func (a *shards) appendShard(dst []byte, shard uint8, c *Commit) []byte {
+	*c = Commit{Forget: minMillis, Handled: c.Handled[:0], Baselines: c.Baselines[:0]}
 	for i := range slicesPerShard {
 		for _, packed := range a.slice(int(shard)*slicesPerShard + i) {
 			e := packed.unpack()
@@ -80,7 +81,7 @@ func (a *shards) appendShard(dst []byte, shard uint8) []byte {
 	if len(c.Handled)+len(c.Baselines) == 0 {
 		return nil
 	}
-	return appendEncoded(dst, &c, (*codec).mapChanges)
+	return appendEncoded(dst, c, (*codec).mapChanges)
 }
 
 // InstallShard adds the result of EncodeShard to the pipeline's delivered map.

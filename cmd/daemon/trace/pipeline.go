@@ -127,8 +127,7 @@ func (p *PipelineRecorder) count(c *alert.Change) {
 // Such a change is not late, however old it is.
 func (p *PipelineRecorder) inFirstRead(c *alert.Change) bool {
 	if !p.firstReadDone.Load() {
-		stored, _ := p.recorder.state.Pipeline(p.pipeline)
-		p.firstReadDone.Store(stored.Started)
+		p.firstReadDone.Store(p.recorder.state.HasStarted(p.pipeline))
 	}
 	return !p.firstReadDone.Load() && c.LastModified < alert.MillisOf(p.createdAt)
 }
