@@ -3,7 +3,6 @@ package state
 import (
 	"bytes"
 	"encoding/binary"
-	"math/bits"
 	"slices"
 
 	"scomconnector/poller/alert"
@@ -37,25 +36,25 @@ type deliveredMap struct {
 
 // shards holds all slices of a delivered map, numbered consecutively across the shards. A shard
 // that never had an entry is nil, so that a small map and its snapshots stay small.
-type shards [ShardCount]*[slicesPerShard][]deliveredEntry
+type shards [ShardCount]*[slicesPerShard]entrySlice
 
 const slicesPerShard = 16
 
-func (a *shards) slice(s int) []deliveredEntry {
+func (a *shards) slice(s int) entrySlice {
 	if shard := a[s/slicesPerShard]; shard != nil {
 		return shard[s%slicesPerShard]
 	}
-	return nil
+	return entrySlice{}
 }
 
 // all yields the slices that have entries, with their numbers.
-func (a *shards) all(yield func(int, []deliveredEntry) bool) {
+func (a *shards) all(yield func(int, entrySlice) bool) {
 	for i, shard := range a {
 		if shard == nil {
 			continue
 		}
 		for j, list := range shard {
-			if len(list) > 0 && !yield(i*slicesPerShard+j, list) {
+			if len(list.entries) > 0 && !yield(i*slicesPerShard+j, list) {
 				return
 			}
 		}
@@ -76,60 +75,11 @@ func sliceOf(id alert.ID) int { return int(shardOf(id))*slicesPerShard + int(id[
 
 func compareIDs(a, b alert.ID) int { return bytes.Compare(a[:], b[:]) }
 
-// searchEntries returns the index of id in list, or its insertion point, and whether it was found.
-// IDs are mostly random, so the search guesses the index from the ID's value, and usually touches
-// only one or two cache lines. From the guess it gallops in doubling steps, and then bisects.
-func searchEntries(list []deliveredEntry, id alert.ID) (int, bool) {
-	wantHigh := binary.BigEndian.Uint64(id[:8])
-	wantLow := binary.BigEndian.Uint64(id[8:])
-	before := func(i int) bool {
-		high := binary.BigEndian.Uint64(list[i].id[:8])
-		if high != wantHigh {
-			return high < wantHigh
-		}
-		return binary.BigEndian.Uint64(list[i].id[8:]) < wantLow
-	}
-
-	// Drops the first digit, which the whole slice shares.
-	guess, _ := bits.Mul64(wantHigh*slicesPerShard, uint64(len(list)))
-	lo := int(guess)
-	hi := len(list)
-	if lo < hi && before(lo) {
-		lo++
-		for step := 2; lo+step < hi; step *= 2 {
-			if !before(lo + step) {
-				hi = lo + step
-				break
-			}
-			lo += step + 1
-		}
-	} else {
-		hi = lo
-		lo = 0
-		for step := 2; hi-step >= 0; step *= 2 {
-			if before(hi - step) {
-				lo = hi - step + 1
-				break
-			}
-			hi -= step
-		}
-	}
-
-	for lo < hi {
-		if mid := int(uint(lo+hi) >> 1); before(mid) {
-			lo = mid + 1
-		} else {
-			hi = mid
-		}
-	}
-	return lo, lo < len(list) && list[lo].id == id
-}
-
 // get returns the alert's entry, or the zero value.
 func (d *deliveredMap) get(id alert.ID) ledger.Entry {
 	list := d.shards.slice(sliceOf(id))
-	if i, known := searchEntries(list, id); known {
-		return list[i].unpack()
+	if i, known := searchEntries(list.entries, id); known {
+		return list.at(i)
 	}
 	return ledger.Entry{}
 }
@@ -139,46 +89,41 @@ func (d *deliveredMap) get(id alert.ID) ledger.Entry {
 func (d *deliveredMap) update(id alert.ID, change func(ledger.Entry) ledger.Entry) bool {
 	s := sliceOf(id)
 	var before ledger.Entry
-	i, known := searchEntries(d.shards.slice(s), id)
+	i, known := searchEntries(d.shards.slice(s).entries, id)
 	if known {
-		before = d.shards.slice(s)[i].unpack()
+		before = d.shards.slice(s).at(i)
+	}
+	after := change(before)
+	if after == before {
+		return false
 	}
 
-	switch after := change(before); {
-	case after == before:
-		return false
-	case after == ledger.Entry{}:
-		d.setSlice(s, slices.Delete(d.writable(s), i, i+1))
-		d.count--
-	case known:
-		d.writable(s)[i] = pack(id, after)
-		d.indexExpiry(id, before, after)
-	default:
-		d.setSlice(s, slices.Insert(growIfFull(d.writable(s)), i, pack(id, after)))
-		d.count++
-		d.indexExpiry(id, before, after)
-	}
+	list := d.writable(s)
+	d.count -= len(list.entries)
+	list.put(i, known, id, after)
+	d.count += len(list.entries)
+	d.setSlice(s, list)
+	d.indexExpiry(id, before, after)
 	return true
 }
 
 // updateAll is update for every entry. It reallocates the slices that change, to release the memory
 // of those that shrink.
 func (d *deliveredMap) updateAll(change func(ledger.Entry) ledger.Entry) (changed bool) {
-	var kept []deliveredEntry
+	var kept entrySlice
 	for s, list := range d.shards.all {
-		kept = kept[:0]
-		for _, packed := range list {
-			before := packed.unpack()
-			if after := change(before); after == before {
-				kept = append(kept, packed)
-			} else if after != (ledger.Entry{}) {
-				kept = append(kept, pack(packed.id, after))
-				d.indexExpiry(packed.id, before, after)
-			}
+		kept = entrySlice{entries: kept.entries[:0], rare: kept.rare[:0]}
+		differs := false
+		for i, packed := range list.entries {
+			before := list.at(i)
+			after := change(before)
+			kept.put(len(kept.entries), false, packed.id, after)
+			d.indexExpiry(packed.id, before, after)
+			differs = differs || after != before
 		}
-		if !slices.Equal(kept, list) {
-			d.setSlice(s, append(make([]deliveredEntry, 0, capacityFor(len(kept))), kept...))
-			d.count -= len(list) - len(kept)
+		if differs {
+			d.setSlice(s, kept.clone())
+			d.count -= len(list.entries) - len(kept.entries)
 			changed = true
 		}
 	}
@@ -225,22 +170,21 @@ func (c *Commit) withLast(e ledger.Entry, last ledger.Last) ledger.Entry {
 	return e
 }
 
-// writable returns slice s for modification. It first copies a slice that a snapshot may share.
-func (d *deliveredMap) writable(s int) []deliveredEntry {
+// writable returns slice s for modification and setSlice. It copies a slice that a snapshot may share.
+func (d *deliveredMap) writable(s int) entrySlice {
 	list := d.shards.slice(s)
 	if d.unshared[s/slicesPerShard]&(1<<(s%slicesPerShard)) == 0 {
-		list = append(make([]deliveredEntry, 0, capacityFor(len(list))), list...)
-		d.setSlice(s, list)
+		return list.clone()
 	}
 	return list
 }
 
 // setSlice replaces slice s by list, which no snapshot may share.
-func (d *deliveredMap) setSlice(s int, list []deliveredEntry) {
+func (d *deliveredMap) setSlice(s int, list entrySlice) {
 	i := s / slicesPerShard
 	j := s % slicesPerShard
 	if d.unshared[i] == 0 {
-		shard := new([slicesPerShard][]deliveredEntry)
+		shard := new([slicesPerShard]entrySlice)
 		if d.shards[i] != nil {
 			*shard = *d.shards[i]
 		}
@@ -249,19 +193,6 @@ func (d *deliveredMap) setSlice(s int, list []deliveredEntry) {
 	d.shards[i][j] = list
 	d.unshared[i] |= 1 << j
 }
-
-// growIfFull grows a full slice by about an eighth. append would double it, although most slices
-// never grow again.
-func growIfFull(list []deliveredEntry) []deliveredEntry {
-	if len(list) < cap(list) {
-		return list
-	}
-	return append(make([]deliveredEntry, 0, capacityFor(len(list))), list...)
-}
-
-// capacityFor returns the capacity to allocate for n entries. The spare capacity is small, because
-// at most sites a slice has only one or two entries, and each destination has its own slices.
-func capacityFor(n int) int { return n + n/8 + min(n+2, 8) }
 
 func bucketOf(m alert.Millis) int64 {
 	b := int64(m) / bucketMillis

@@ -152,8 +152,8 @@ func (s *State) OpenAlerts(pipeline string) iter.Seq[ledger.Last] {
 		s.mu.RLock()
 		defer s.mu.RUnlock()
 		for _, list := range s.pipelines.get(pipeline).delivered.shards.all {
-			for _, packed := range list {
-				if last := packed.unpack().Last; last.MayBeOpen() && !yield(last) {
+			for i := range list.entries {
+				if last := list.at(i).Last; last.MayBeOpen() && !yield(last) {
 					return
 				}
 			}

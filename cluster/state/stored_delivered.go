@@ -68,8 +68,9 @@ func (s *State) EncodeShard(pipeline string, shard uint8) []byte {
 func (a *shards) appendShard(dst []byte, shard uint8, c *Commit) []byte {
 	*c = Commit{Forget: minMillis, Handled: c.Handled[:0], Baselines: c.Baselines[:0]}
 	for i := range slicesPerShard {
-		for _, packed := range a.slice(int(shard)*slicesPerShard + i) {
-			e := packed.unpack()
+		list := a.slice(int(shard)*slicesPerShard + i)
+		for j, packed := range list.entries {
+			e := list.at(j)
 			if e.Last.Exists() {
 				c.Handled = append(c.Handled, e.Last)
 			}
