@@ -310,6 +310,7 @@ func TestAnAcceptedCloseIsNoReasonToParkAPage(t *testing.T) {
 func TestARejectedPageIsRetriedAsSoonAsATestIsAccepted(t *testing.T) {
 	atEach(t, []string{"pagerduty"}, site{}, func(v *vendorSite, _ string) {
 		v.change("primary", quick, "") // for the usual UpperTimeoutBound
+
 		for _, outage := range []time.Duration{3 * time.Minute, 4 * time.Minute, 5 * time.Minute} { // the backoff is random
 			v.server.SetFaults(publishertest.Faults{Status: http.StatusUnprocessableEntity})
 			v.group.Raise(diskFull)
