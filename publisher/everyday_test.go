@@ -20,6 +20,8 @@ import (
 	"scomconnector/publisher/normalise"
 	"scomconnector/publisher/pagerduty"
 	"scomconnector/publisher/servicenow"
+	"scomconnector/publisher/slack"
+	"scomconnector/publisher/teams"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -90,9 +92,9 @@ var messageTypes = map[string]messageType{
 	"servicenow":     {shape: servicenow.Shape},
 	"alertmanager":   {shape: alertmanager.Shape},
 	"pagerduty":      {shape: pagerduty.Shape, composer: pagerduty.Kind{RoutingKey: "KEY"}},
-	"slack":          {shape: chat.Shape, composer: chat.Slack},
-	"slack-workflow": {shape: chat.Shape, composer: chat.SlackWorkflow},
-	"teams":          {shape: chat.Shape, composer: chat.Teams},
+	"slack":          {shape: chat.Shape, composer: slack.Webhook},
+	"slack-workflow": {shape: chat.Shape, composer: slack.Workflow},
+	"teams":          {shape: chat.Shape, composer: teams.Workflow},
 }
 
 func eventOf(t *testing.T, shape *normalise.Shape, mapping map[string]string, a alert.Alert) alert.Event {

@@ -9,10 +9,11 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/publisher"
-	"scomconnector/publisher/chat"
 	"scomconnector/publisher/pagerduty"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/publisher/servicenow"
+	"scomconnector/publisher/slack"
+	"scomconnector/publisher/teams"
 )
 
 const (
@@ -52,15 +53,15 @@ func TestAVendorsWrongKeyOrAddressIsNamed(t *testing.T) {
 		"ServiceNow, role":        {serviceNow(true), servicenow.Kind{Key: rightKey}, "", servicenow.CauseRole},
 		"ServiceNow, path":        {serviceNow(false), servicenow.Kind{Key: rightKey}, "/api/now/em", servicenow.CauseAddress},
 		"ServiceNow, asleep":      {asleep, servicenow.Kind{Key: rightKey}, "", servicenow.CauseAddress},
-		"Slack":                   {publishertest.NewSlack().Receiver, chat.Slack, publishertest.SlackPath, ""},
-		"Slack, token":            {publishertest.NewSlack().Receiver, chat.Slack, slackPath + wrongKey, chat.CauseSlackAddress},
-		"Slack, no such webhook":  {publishertest.NewSlack().Receiver, chat.Slack, "/services/T1/B1/" + wrongKey, chat.CauseSlackAddress},
-		"Slack, archived":         {archived.Receiver, chat.Slack, publishertest.SlackPath, chat.CauseSlackChannel},
-		"Slack, other server":     {other(), chat.Slack, publishertest.SlackPath, chat.CauseSlackAddress},
-		"Teams":                   {publishertest.NewTeams().Receiver, chat.Teams, publishertest.TeamsPath + publishertest.TeamsQuery, ""},
-		"Teams, signature":        {publishertest.NewTeams().Receiver, chat.Teams, publishertest.TeamsPath + "?sig=" + wrongKey, chat.CauseTeamsAccess},
-		"Teams, workflow":         {publishertest.NewTeams().Receiver, chat.Teams, "/workflows/gone?sig=" + wrongKey, chat.CauseTeamsAddress},
-		"Teams, other server":     {other(), chat.Teams, publishertest.TeamsPath, chat.CauseTeamsAddress},
+		"Slack":                   {publishertest.NewSlack().Receiver, slack.Webhook, publishertest.SlackPath, ""},
+		"Slack, token":            {publishertest.NewSlack().Receiver, slack.Webhook, slackPath + wrongKey, slack.CauseAddress},
+		"Slack, no such webhook":  {publishertest.NewSlack().Receiver, slack.Webhook, "/services/T1/B1/" + wrongKey, slack.CauseAddress},
+		"Slack, archived":         {archived.Receiver, slack.Webhook, publishertest.SlackPath, slack.CauseChannel},
+		"Slack, other server":     {other(), slack.Webhook, publishertest.SlackPath, slack.CauseAddress},
+		"Teams":                   {publishertest.NewTeams().Receiver, teams.Workflow, publishertest.TeamsPath + publishertest.TeamsQuery, ""},
+		"Teams, signature":        {publishertest.NewTeams().Receiver, teams.Workflow, publishertest.TeamsPath + "?sig=" + wrongKey, teams.CauseAccess},
+		"Teams, workflow":         {publishertest.NewTeams().Receiver, teams.Workflow, "/workflows/gone?sig=" + wrongKey, teams.CauseAddress},
+		"Teams, other server":     {other(), teams.Workflow, publishertest.TeamsPath, teams.CauseAddress},
 	} {
 		t.Run(name, func(t *testing.T) {
 			ln := must(net.Listen("tcp", "127.0.0.1:0"))
@@ -103,19 +104,19 @@ func TestAnEventWhoseFirstRequestWasAcceptedIsUnconfirmed(t *testing.T) {
 }
 
 func TestOneRefusedAlertKeepsNoOtherOutOfAChat(t *testing.T) {
-	teams, ln := publishertest.NewTeams(), must(net.Listen("tcp", "127.0.0.1:0"))
-	teams.Serve(ln)
-	defer teams.Close()
-	teams.SetFaults(publishertest.Faults{RejectRules: []publishertest.RejectRule{publishertest.FirewallBlocks("DROP TABLE", http.StatusForbidden)}})
+	workflow, ln := publishertest.NewTeams(), must(net.Listen("tcp", "127.0.0.1:0"))
+	workflow.Serve(ln)
+	defer workflow.Close()
+	workflow.SetFaults(publishertest.Faults{RejectRules: []publishertest.RejectRule{publishertest.FirewallBlocks("DROP TABLE", http.StatusForbidden)}})
 	batch := make([]alert.Event, 20)
 	for i := range batch {
 		batch[i] = alert.Event{Version: alert.Version{ID: alert.ID{byte(i + 1)}}, Body: []byte(`{"name":"Disk full","source":"db1","severity":"error"}`)}
 	}
 	batch[7].Body = []byte(`{"name":"DROP TABLE","source":"db1","severity":"error"}`)
-	cfg := publisher.Config{Name: "teams", Kind: chat.Teams, Endpoints: []publisher.EndpointConfig{{URL: teams.URL()}}}
+	cfg := publisher.Config{Name: "teams", Kind: teams.Workflow, Endpoints: []publisher.EndpointConfig{{URL: workflow.URL()}}}
 	check(t, destination(t, cfg).Publish(t.Context(), batch, noOptions), 19, 1, 0)
 	told := 0
-	for _, m := range teams.Messages() {
+	for _, m := range workflow.Messages() {
 		told += strings.Count(m.Text, "New: Disk full on db1")
 	}
 	if told != 19 {

@@ -9,6 +9,8 @@ import (
 	"scomconnector/poller/kit/redact"
 	"scomconnector/publisher"
 	"scomconnector/publisher/chat"
+	"scomconnector/publisher/slack"
+	"scomconnector/publisher/teams"
 )
 
 // The destination types for chats. A chat's address is also its secret.
@@ -18,20 +20,20 @@ const (
 )
 
 func slackType() destinationType {
-	t := chatType(TypeSlack, "Slack", "webhook URL", chat.Slack, 60)
+	t := chatType(TypeSlack, "Slack", "webhook URL", slack.Webhook, 60)
 	t.defaultURL = "https://hooks.slack.com"
 	t.kind = func(e *DestinationEntry, _ string) (publisher.Kind, error) {
 		if e.postsTo(slackWorkflow) {
-			return chat.SlackWorkflow, nil
+			return slack.Workflow, nil
 		}
-		return chat.Slack, nil
+		return slack.Webhook, nil
 	}
 	return t
 }
 
 // teamsType limits the rate to 25 cards in five minutes, which is the limit of the bot that posts
 // them. The workflow itself would accept more cards, and lose them.
-func teamsType() destinationType { return chatType(TypeTeams, "Teams", "workflow URL", chat.Teams, 5) }
+func teamsType() destinationType { return chatType(TypeTeams, "Teams", "workflow URL", teams.Workflow, 5) }
 
 func chatType(name, product, addressLabel string, kind publisher.Kind, perMinute int) destinationType {
 	return destinationType{

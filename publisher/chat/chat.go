@@ -20,38 +20,38 @@ const (
 	minDescriptionChars = 40
 )
 
-// object is a JSON object within a message.
-type object = map[string]any
-
 // Kind is the publisher.Kind for one chat service. It combines several alerts into one message,
 // because chats have low rate limits.
 type Kind struct {
-	maxListBytes int
-	// renderList returns a message with one line for each notice. A notice must add the same number
+	// MaxListBytes limits a body of RenderList.
+	MaxListBytes int
+	// RenderList returns a message with one line for each notice. A notice must add the same number
 	// of bytes regardless of the other notices.
-	renderList func([]notice) []byte
-	// renderBlocks returns a message with one block for each notice, and reports whether it is
+	RenderList func([]Notice) []byte
+	// RenderBlocks returns a message with one block for each notice, and reports whether it is
 	// within the service's limits.
-	renderBlocks func([]notice) (body []byte, fits bool)
-	classify     func(publisher.Response) publisher.Classification
-	probe        publisher.ProbeRequest
+	RenderBlocks func([]Notice) (body []byte, fits bool)
+	// Classify interprets a response. It ends with ClassifyNoReceipt.
+	Classify func(publisher.Response) publisher.Classification
+	// Probe is empty if the service has no request that leaves no trace.
+	Probe publisher.ProbeRequest
 }
 
 // RequestFormat implements publisher.Kind.
 func (k *Kind) RequestFormat() publisher.RequestFormat {
-	return publisher.RequestFormat{Strict: true, Probe: k.probe}
+	return publisher.RequestFormat{Strict: true, Probe: k.Probe}
 }
 
 // Open implements publisher.Kind.
 func (k *Kind) Open(publisher.SessionConfig) (publisher.Session, error) {
-	return publisher.NewSession(k.classify, nil), nil
+	return publisher.NewSession(k.Classify, nil), nil
 }
 
-// classifyNoReceipt classifies a response that is not the service's receipt. An unknown 2xx causes
+// ClassifyNoReceipt classifies a response that is not the service's receipt. An unknown 2xx causes
 // a pause, because people may have seen the message and each retry would repeat it. A firewall's
 // page or an explicit failure does not, because it may concern a single alert and must not delay
 // the others.
-func classifyNoReceipt(res publisher.Response, service string, cause alert.Cause) publisher.Classification {
+func ClassifyNoReceipt(res publisher.Response, service string, cause alert.Cause) publisher.Classification {
 	class := publisher.ClassifyWrongAddress(res, service, cause)
 	class.Pause = class.RejectsAll && res.Status/100 == 2
 	return class
@@ -60,11 +60,11 @@ func classifyNoReceipt(res publisher.Response, service string, cause alert.Cause
 // CountFitting implements publisher.Composer.
 func (k *Kind) CountFitting(events []alert.Event) int {
 	first := parseNotice(&events[0], true)
-	firstSize := len(k.renderList([]notice{first}))
+	firstSize := len(k.RenderList([]Notice{first}))
 	size := firstSize
 	for i := 1; i < len(events); i++ {
-		size += len(k.renderList([]notice{first, parseNotice(&events[i], true)})) - firstSize
-		if size > k.maxListBytes {
+		size += len(k.RenderList([]Notice{first, parseNotice(&events[i], true)})) - firstSize
+		if size > k.MaxListBytes {
 			return i
 		}
 	}
@@ -80,10 +80,10 @@ func (k *Kind) Compose(events []alert.Event) [][]byte {
 			for i := range notices {
 				notices[i].shorten(limit)
 			}
-			if body, fits := k.renderBlocks(notices); fits {
+			if body, fits := k.RenderBlocks(notices); fits {
 				return [][]byte{body}
 			}
 		}
 	}
-	return [][]byte{k.renderList(parseNotices(events, true))}
+	return [][]byte{k.RenderList(parseNotices(events, true))}
 }

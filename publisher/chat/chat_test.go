@@ -12,11 +12,13 @@ import (
 	"scomconnector/publisher/chat"
 	"scomconnector/publisher/normalise"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/publisher/slack"
+	"scomconnector/publisher/teams"
 )
 
 const console = "https://scom.contoso.com/OperationsManager"
 
-var chats = map[string]*chat.Kind{"Slack": chat.Slack, "Teams": chat.Teams}
+var chats = map[string]*chat.Kind{"Slack": slack.Webhook, "Teams": teams.Workflow}
 
 // events are those of n alerts like a, each about an object of its own.
 func events(t *testing.T, n int, a alert.Alert) []alert.Event {
@@ -43,7 +45,7 @@ func shown(t *testing.T, kind *chat.Kind, events []alert.Event) publishertest.Me
 	t.Helper()
 	body := kind.Compose(events)[0]
 	m, ok := publishertest.ReadTeamsCard(body)
-	if kind != chat.Teams {
+	if kind != teams.Workflow {
 		var err error
 		m, err = publishertest.ReadSlackPost(body)
 		ok = err == nil
@@ -98,7 +100,7 @@ func TestFiveAlertsKeepTheirBlocksHoweverLongTheirDescriptions(t *testing.T) {
 func TestAWorkflowGetsOnlyThePlainText(t *testing.T) {
 	for _, n := range []int{1, 6} {
 		var post map[string]any
-		body := chat.SlackWorkflow.Compose(events(t, n, alert.Alert{Name: "Offline", PrincipalName: "sql07", Severity: alert.Error}))[0]
+		body := slack.Workflow.Compose(events(t, n, alert.Alert{Name: "Offline", PrincipalName: "sql07", Severity: alert.Error}))[0]
 		if err := json.Unmarshal(body, &post); err != nil {
 			t.Fatal(err)
 		}
@@ -136,7 +138,7 @@ func TestTheCloseOfAVanishedAlertNamesItsObject(t *testing.T) {
 	}
 	open := alert.Alert{Name: "Offline", ObjectPath: "sql07;SALES", ObjectDisplayName: "HR", Severity: alert.Error}
 	body, _ := n.AppendVanished(nil, &alert.Alert{ResolutionState: alert.StateClosed}, n.Identity(&open))
-	if got := shown(t, chat.Slack, []alert.Event{{Body: body}}).Text; !strings.HasPrefix(got, "✅ Closed: Offline on sql07: HR (SALES)") {
+	if got := shown(t, slack.Webhook, []alert.Event{{Body: body}}).Text; !strings.HasPrefix(got, "✅ Closed: Offline on sql07: HR (SALES)") {
 		t.Errorf("got %q", got)
 	}
 }

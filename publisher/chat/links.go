@@ -21,10 +21,10 @@ const (
 	maxLabelChars = 40
 )
 
-// link is an address that a message shows as its label.
-type link struct {
-	address string
-	label   string
+// Link is an address that a message shows as its label.
+type Link struct {
+	Address string
+	Label   string
 }
 
 // linkLines returns a line "ADDRESS LABEL" for each field of Mapping whose whole value is an
@@ -47,11 +47,11 @@ func linkLines(e *normalise.Event) string {
 }
 
 // parseLinks reads the result of linkLines.
-func parseLinks(lines string) []link {
-	var links []link
+func parseLinks(lines string) []Link {
+	var links []Link
 	for line := range strings.SplitSeq(lines, "\n") {
 		if address, label, ok := strings.Cut(line, " "); ok {
-			links = append(links, link{address: address, label: label})
+			links = append(links, Link{Address: address, Label: label})
 		}
 	}
 	return links

@@ -10,6 +10,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/publisher/chat"
 	"scomconnector/publisher/normalise"
+	"scomconnector/publisher/slack"
 )
 
 // mappedEvent returns the event of an alert under a Mapping, without a link to SCOM.
@@ -91,7 +92,7 @@ func TestTheTextOfASlackPostMentionsNobody(t *testing.T) {
 		6: "New: @\u200Bchannel on",
 	} {
 		var post struct{ Text string }
-		if err := json.Unmarshal(chat.Slack.Compose(slices.Repeat([]alert.Event{event}, count))[0], &post); err != nil {
+		if err := json.Unmarshal(slack.Webhook.Compose(slices.Repeat([]alert.Event{event}, count))[0], &post); err != nil {
 			t.Fatal(err)
 		}
 		if !strings.Contains(post.Text, want) || strings.Contains(post.Text, "@channel") {

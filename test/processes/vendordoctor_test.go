@@ -28,8 +28,8 @@ func TestDoctorFindsAVendorsWrongKeyAndShowsPeopleNothing(t *testing.T) {
 	}{
 		{"pagerduty", "RoutingKey", right, wrong, pager.Receiver, pagerduty.CauseKey},
 		{"servicenow", "ApiKey", right, wrong, now.Receiver, servicenow.CauseLogOn},
-		{"slack", "UrlSecret", publishertest.SlackPath, "/services/T1/B1/" + wrong, slack.Receiver, chat.CauseSlackAddress},
-		{"teams", "UrlSecret", publishertest.TeamsPath + publishertest.TeamsQuery, publishertest.TeamsPath + "?sig=" + wrong, teams.Receiver, chat.CauseTeamsAccess},
+		{"slack", "UrlSecret", publishertest.SlackPath, "/services/T1/B1/" + wrong, slack.Receiver, slack.CauseAddress},
+		{"teams", "UrlSecret", publishertest.TeamsPath + publishertest.TeamsQuery, publishertest.TeamsPath + "?sig=" + wrong, teams.Receiver, teams.CauseAccess},
 	}
 	entries := ""
 	for _, v := range vendors {

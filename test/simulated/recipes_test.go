@@ -273,8 +273,8 @@ func TestWithAWrongKeyAlertsWaitAndNothingElseIsSent(t *testing.T) {
 	}{
 		"pagerduty":  {"pagerduty-key", secret, pagerduty.CauseKey, "triggered"},
 		"servicenow": {"servicenow-key", secret, servicenow.CauseLogOn, "open"},
-		"slack":      {"slack-address", "/services/T1/B1/" + secret, chat.CauseSlackAddress, ""},
-		"teams":      {"teams-address", publishertest.TeamsPath + "?sig=" + secret, chat.CauseTeamsAccess, ""},
+		"slack":      {"slack-address", "/services/T1/B1/" + secret, slack.CauseAddress, ""},
+		"teams":      {"teams-address", publishertest.TeamsPath + "?sig=" + secret, teams.CauseAccess, ""},
 	}
 	atEach(t, vendors, site{settings: `"OutageAlertAfter": 30,`}, func(v *vendorSite, name string) {
 		c := wrong[name]

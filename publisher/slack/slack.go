@@ -1,4 +1,5 @@
-package chat
+// Package slack posts alerts to a channel through an incoming webhook of Slack.
+package slack
 
 import (
 	"bytes"
@@ -10,13 +11,14 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/publisher"
+	"scomconnector/publisher/chat"
 	"scomconnector/publisher/normalise"
 )
 
 // The causes of failures that are specific to Slack.
 const (
-	CauseSlackAddress alert.Cause = "Slack: address"
-	CauseSlackChannel alert.Cause = "Slack: channel"
+	CauseAddress alert.Cause = "Slack: address"
+	CauseChannel alert.Cause = "Slack: channel"
 )
 
 const (
@@ -29,26 +31,29 @@ const (
 	maxBlockText = 3000
 )
 
-// Slack is the Kind for an incoming webhook. The webhook's address is its secret.
-var Slack = &Kind{
-	maxListBytes: maxSlackBytes,
-	renderList:   slackList,
-	renderBlocks: slackBlocks,
-	classify:     classifySlack,
-	probe: publisher.ProbeRequest{
+// object is a JSON object within a message.
+type object = map[string]any
+
+// Webhook is the Kind for an incoming webhook. The webhook's address is its secret.
+var Webhook = &chat.Kind{
+	MaxListBytes: maxSlackBytes,
+	RenderList:   slackList,
+	RenderBlocks: slackBlocks,
+	Classify:     classify,
+	Probe: publisher.ProbeRequest{
 		Body:            "{}",
 		RejectionStatus: http.StatusBadRequest,
 		SuccessText:     "it knows the address. This check posts no message",
 	},
 }
 
-// SlackWorkflow is the Kind for a trigger of Slack's Workflow Builder, which accepts only flat
+// Workflow is the Kind for a trigger of Slack's Workflow Builder, which accepts only flat
 // variables. It has no probe, because every POST runs the workflow.
-var SlackWorkflow = &Kind{
-	maxListBytes: maxSlackBytes,
-	renderList:   workflowList,
-	renderBlocks: workflowBlocks,
-	classify:     classifySlack,
+var Workflow = &chat.Kind{
+	MaxListBytes: maxSlackBytes,
+	RenderList:   workflowList,
+	RenderBlocks: workflowBlocks,
+	Classify:     classify,
 }
 
 // slackEscaper replaces the characters with which a text could notify a channel, or hide a link
@@ -63,33 +68,33 @@ func slackPost(text string) object {
 
 // slackText returns the notices as text with full addresses, because a workflow or a relay may show
 // it unformatted.
-func slackText(notices []notice) string {
+func slackText(notices []chat.Notice) string {
 	texts := make([]string, len(notices))
 	for i, n := range notices {
 		separator := "\n"
-		if n.text == "" {
+		if n.Text == "" {
 			separator = " "
 		}
-		texts[i] = slackEscaper.Replace(human.Join(separator, n.title, n.text, n.link))
+		texts[i] = slackEscaper.Replace(human.Join(separator, n.Title, n.Text, n.Link.Address))
 	}
 	return strings.Join(texts, "\n")
 }
 
-func workflowList(notices []notice) []byte {
+func workflowList(notices []chat.Notice) []byte {
 	return publisher.CompactJSON(slackPost(slackText(notices)))
 }
 
-func workflowBlocks(notices []notice) (body []byte, fits bool) {
+func workflowBlocks(notices []chat.Notice) (body []byte, fits bool) {
 	body = workflowList(notices)
 	return body, len(body) <= maxSlackBytes
 }
 
 // slackLink returns a link in Slack's markup, or "" if it has no address.
-func slackLink(l link) string {
-	if l.address == "" {
+func slackLink(l chat.Link) string {
+	if l.Address == "" {
 		return ""
 	}
-	return "<" + slackEscaper.Replace(strings.ReplaceAll(l.address, "|", "%7C")) + "|" + l.label + ">"
+	return "<" + slackEscaper.Replace(strings.ReplaceAll(l.Address, "|", "%7C")) + "|" + l.Label + ">"
 }
 
 var (
@@ -111,11 +116,11 @@ func withoutMentions(text string) string {
 
 // slackList returns a message without blocks, because Slack allows only 50. maxSlackBytes holds
 // about 180 alerts. Slack may split the list into messages of about 4,000 characters.
-func slackList(notices []notice) []byte {
+func slackList(notices []chat.Notice) []byte {
 	lines := make([]string, len(notices))
 	for i, n := range notices {
-		title := withoutMentions(slackEscaper.Replace(n.titleWithEmoji()))
-		lines[i] = human.Join(" ", title, slackLink(link{address: n.link, label: n.linkLabel}))
+		title := withoutMentions(slackEscaper.Replace(n.TitleWithEmoji()))
+		lines[i] = human.Join(" ", title, slackLink(n.Link))
 	}
 	return publisher.CompactJSON(slackPost(strings.Join(lines, "\n")))
 }
@@ -123,14 +128,14 @@ func slackList(notices []notice) []byte {
 // slackBlocks returns a message with blocks. Slack shows the blocks in the channel, and uses the
 // text only for the notification. Attachments would allow a coloured bar, but Slack would show the
 // text above them, and so each alert twice.
-func slackBlocks(notices []notice) (body []byte, fits bool) {
+func slackBlocks(notices []chat.Notice) (body []byte, fits bool) {
 	var blocks []object
 	fits = true
 	for i, n := range notices {
 		if i > 0 {
 			blocks = append(blocks, object{"type": "divider"})
 		}
-		for _, text := range []string{n.titleWithEmoji(), n.text} {
+		for _, text := range []string{n.TitleWithEmoji(), n.Text} {
 			text = slackEscaper.Replace(text)
 			if text != "" {
 				blocks = append(blocks, object{
@@ -141,7 +146,7 @@ func slackBlocks(notices []notice) (body []byte, fits bool) {
 			}
 		}
 		var links []object
-		for _, l := range n.links() {
+		for _, l := range n.Links() {
 			text := slackLink(l)
 			links = append(links, object{"type": "mrkdwn", "text": text, "verbatim": true})
 			fits = fits && len(text) <= maxBlockText
@@ -157,7 +162,7 @@ func slackBlocks(notices []notice) (body []byte, fits bool) {
 	return publisher.CompactJSON(post), fits && len(encoded) <= maxBlocksBytes
 }
 
-func classifySlack(res publisher.Response) publisher.Classification {
+func classify(res publisher.Response) publisher.Classification {
 	text := string(bytes.TrimSpace(res.Body))
 	aboutChannel := strings.Contains(text, "channel") || text == "action_prohibited"
 	var workflow struct{ OK bool }
@@ -169,14 +174,14 @@ func classifySlack(res publisher.Response) publisher.Classification {
 		return publisher.Classification{
 			RejectsAll: true,
 			Summary:    "cannot post into the webhook's channel",
-			Cause:      CauseSlackChannel,
+			Cause:      CauseChannel,
 		}
 	case res.DeniesAccess(), res.Status == http.StatusBadRequest && text == "invalid_token":
 		return publisher.Classification{
 			RejectsAll: true,
 			Summary:    "does not accept the webhook's address",
-			Cause:      CauseSlackAddress,
+			Cause:      CauseAddress,
 		}
 	}
-	return classifyNoReceipt(res, "Slack", CauseSlackAddress)
+	return chat.ClassifyNoReceipt(res, "Slack", CauseAddress)
 }
