@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"scomconnector/poller/alert"
+	"scomconnector/publisher/moogsoft"
 	"scomconnector/publisher/publishertest"
 )
 
@@ -14,7 +15,7 @@ func BenchmarkPublish(b *testing.B) {
 	const n = 500
 	l := lam(b, publishertest.Options{Lightweight: true, Token: "secret"})
 	cfg := to(l)
-	cfg.AuthToken = "secret"
+	cfg.Kind = moogsoft.Kind{AuthToken: "secret"}
 	d := destination(b, cfg)
 	batch := make([]alert.Event, n)
 	size := 0

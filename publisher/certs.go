@@ -48,7 +48,7 @@ func newCertStore(c EndpointConfig, kind Kind) *certStore {
 		certFile:  c.ClientCertFile,
 		keyFile:   c.ClientKeyFile,
 	}
-	if kind != nil {
+	if !kind.RequestFormat().IsLAM {
 		s.caSetting = "CaFile"
 	}
 	return s

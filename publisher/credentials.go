@@ -36,7 +36,7 @@ func Test(ctx context.Context, cfg Config) (TestResult, error) {
 	switch {
 	case out.rateLimited():
 		return TestResult{RateLimit: ep.outage(out)}, nil
-	case !conclusive && cfg.Kind != nil && out.rejectsAll():
+	case !conclusive && !format.IsLAM && out.rejectsAll():
 		return TestResult{Outage: ep.outage(out)}, nil // such as 404 to a GET: probably a fault, but not the secret's
 	case !conclusive:
 		return TestResult{}, nil
@@ -49,7 +49,7 @@ func Test(ctx context.Context, cfg Config) (TestResult, error) {
 // test sends the test request that suits the destination's Kind. conclusive reports whether real
 // events would have the same result.
 func (ep *endpoint) test(ctx context.Context, cfg Config, format *RequestFormat) (out result, conclusive bool) {
-	if cfg.Kind == nil || format.AcceptsEmpty {
+	if format.IsLAM || format.AcceptsEmpty {
 		out = ep.post(ctx, format, nil, nil, cfg.ResponseTimeout)
 		// A LAM may reject the empty list itself.
 		mayRejectEmptyList := out.label == labelRejected || out.label == labelNotAccepted

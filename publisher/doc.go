@@ -3,9 +3,9 @@
 // and a pipeline's sender (package pipeline) calls its Publish. Start with publisher.go, then read
 // attempt.go.
 //
-// The differences between types of destination are behind the interface Kind. Each vendor has a
-// subpackage with its Kind, the shape of its events and any special life cycle. oauth.go adds a
-// logon to a Kind such as Webhook, and vendor.go has the helpers that the vendors share.
+// Each type of destination has a subpackage that declares a Type (type.go): its keys, its defaults,
+// its events, and the Kind that posts them. oauth.go adds a logon to a Kind such as Webhook, and
+// vendor.go has the helpers that the types share.
 //
 // The main task is to determine whether an endpoint or an event is at fault, because the remedies
 // are opposite. If the endpoint is broken or down, all events stay pending. If it rejects one event

@@ -33,7 +33,8 @@ type endpoint struct {
 	// sessionSecrets are the session's secrets as of its last Sign. They are kept because Classify
 	// may discard a token that the response repeats.
 	sessionSecrets []string
-	session        Session // nil for a LAM
+	session        Session
+	isLAM          bool // see RequestFormat.IsLAM
 
 	acceptedRequests atomic.Uint64
 
@@ -75,6 +76,7 @@ func newEndpoint(cfg EndpointConfig, destCfg Config, conns *connSet) (*endpoint,
 		user:           cfg.Username,
 		password:       cfg.Password,
 		conns:          conns,
+		isLAM:          destCfg.Kind.RequestFormat().IsLAM,
 		connectTimeout: destCfg.ConnectTimeout,
 	}
 	if u := target.User; u != nil && ep.user == "" {
@@ -84,7 +86,7 @@ func newEndpoint(cfg EndpointConfig, destCfg Config, conns *connSet) (*endpoint,
 	target.User = nil
 	ep.target = target
 	ep.displayURL = displayURL(publicURL)
-	if destCfg.Kind != nil {
+	if !ep.isLAM {
 		ep.displayURL = Origin(cfg.URL)
 	}
 	ep.name = cmp.Or(ep.name, ep.displayURL)
@@ -109,17 +111,14 @@ func newEndpoint(cfg EndpointConfig, destCfg Config, conns *connSet) (*endpoint,
 		return detectBodyKind(contentType, body) == bodyHTML
 	}
 
-	if destCfg.Kind != nil {
-		sessionCfg := SessionConfig{
-			URL:          target,
-			NewTransport: func(host string) *Transport { return ep.newTransport(destCfg, host) },
-			Dial:         conns.dial,
-			Secrets:      ep.configuredSecrets,
-		}
-		ep.session, err = destCfg.Kind.Open(sessionCfg)
-		if err != nil {
-			return nil, err
-		}
+	ep.session, err = destCfg.Kind.Open(SessionConfig{
+		URL:          target,
+		NewTransport: func(host string) *Transport { return ep.newTransport(destCfg, host) },
+		Dial:         conns.dial,
+		Secrets:      ep.configuredSecrets,
+	})
+	if err != nil {
+		return nil, err
 	}
 	if s, ok := ep.session.(*oauthSession); ok && s.tokenURL.Hostname() != target.Hostname() {
 		ep.tokenServer = s.tokenURL
@@ -129,7 +128,7 @@ func newEndpoint(cfg EndpointConfig, destCfg Config, conns *connSet) (*endpoint,
 
 // displayName returns the endpoint's name, preceded by "LAM" or "destination".
 func (ep *endpoint) displayName() string {
-	if ep.session != nil {
+	if !ep.isLAM {
 		return "destination " + ep.name
 	}
 	return "LAM " + ep.name
@@ -177,7 +176,7 @@ func (ep *endpoint) sizeLimit(hardCap int, now time.Time) int {
 // Secrets returns the configured secrets of all endpoints. They are redacted from every server's
 // responses, whichever server they were sent to. A Session adds its own secrets.
 func (c Config) Secrets() redact.Set {
-	secrets := redact.Set{Tokens: c.SecretKeys}.With(c.AuthToken)
+	secrets := redact.Set{Tokens: c.SecretKeys}
 	for _, cfg := range c.Endpoints {
 		secrets.Logins = append(secrets.Logins, redact.Login{
 			User:     cfg.Username,

@@ -126,7 +126,7 @@ func (ep *endpoint) readResponse(watch *watchdog, res *http.Response, sentEvent 
 	defer res.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxResponseBytes+1))
 	success := res.StatusCode >= 200 && res.StatusCode <= 299
-	if err != nil && success && ep.session == nil {
+	if err != nil && success && ep.isLAM {
 		// The missing part of a LAM's response could have been "success": false. The responses of
 		// other receivers are classified by the part that has arrived.
 		out := ep.transportFailure(watch, err)

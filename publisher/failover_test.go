@@ -10,6 +10,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/publisher"
+	"scomconnector/publisher/moogsoft"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/pipenet"
 )
@@ -25,7 +26,7 @@ type site struct {
 // newSite makes a site with n LAMs, hosts lam1 to lamn.
 func newSite(t *testing.T, n int) *site {
 	s := &site{net: pipenet.New()}
-	cfg := publisher.Config{Dial: s.net.Dialer("connector"), ProbeInterval: 10 * time.Second}
+	cfg := publisher.Config{Kind: moogsoft.Kind{}, Dial: s.net.Dialer("connector"), ProbeInterval: 10 * time.Second}
 	for i := range n {
 		host := fmt.Sprintf("lam%d", i+1)
 		ln, err := s.net.Listen(host + ":80")

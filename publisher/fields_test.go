@@ -34,7 +34,7 @@ func TestWebhookFieldsAreInTheBody(t *testing.T) {
 		c.w.Fields = map[string]string{"routing_key": `k"1`}
 		d, err := publisher.New(publisher.Config{
 			Name:          "hook",
-			Kind:          publisher.NewWebhook(c.w),
+			Kind:          c.w,
 			ProbeInterval: time.Hour,
 			Endpoints:     []publisher.EndpointConfig{{URL: server.URL}},
 		},
@@ -52,7 +52,7 @@ func TestWebhookFieldsAreInTheBody(t *testing.T) {
 		}
 	}
 	if _, err := publisher.New(publisher.Config{
-		Kind:      publisher.NewWebhook(publisher.Webhook{Fields: map[string]string{"a": "b"}}),
+		Kind:      publisher.Webhook{Fields: map[string]string{"a": "b"}},
 		Endpoints: []publisher.EndpointConfig{{URL: "http://h/"}},
 	},
 		hclog.NewNullLogger(), publisher.NewMetrics(prometheus.NewRegistry())); err == nil {

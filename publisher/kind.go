@@ -11,11 +11,11 @@ import (
 	"scomconnector/poller/kit/redact"
 )
 
-// Kind is a type of destination. It defines how requests are built and what responses mean.
+// Kind is the protocol of a Type. It defines how requests are built and what responses mean.
 // Failover, retries and the search for a rejected event are the same for all Kinds.
 //
 // A Kind holds only settings, so two Kinds with the same settings are deeply equal. State belongs
-// in the Session. A nil Kind means Moogsoft's LAM.
+// in the Session.
 type Kind interface {
 	// RequestFormat describes how events become request bodies.
 	RequestFormat() RequestFormat
@@ -49,6 +49,9 @@ type RequestFormat struct {
 	// alert.EventUnneeded. A pager's pipeline passes such updates on only to record that the
 	// severity has fallen.
 	NoFalls bool
+	// IsLAM is set for Moogsoft's LAMs. Messages then name the keys of MoogServers and show the
+	// address's path, and Test posts a body without events, which a LAM may reject.
+	IsLAM bool
 	// Probe is the request with which Test checks the address and the credentials. Without Probe
 	// and AcceptsEmpty, Test sends a GET, except to a webhook.
 	Probe ProbeRequest
@@ -107,6 +110,7 @@ type Response struct {
 	IsHTML        bool   // the body is a web page
 	IsPlainText   bool   // the body is not HTML, not JSON and not empty
 	FailureMarker string // the JSON member that reports a failure despite a 2xx, such as `"ok": false`; otherwise empty
+	LooksAccepted bool   // the status is 2xx, and the body is empty or JSON that reports no failure
 	sentEvent     []byte // the request's first event; nil if it had none
 }
 

@@ -32,7 +32,7 @@ func hook(t testing.TB, h publishertest.Webhook) *publishertest.Receiver {
 
 func toHook(l *publishertest.Receiver, w publisher.Webhook) publisher.Config {
 	cfg := to(l)
-	cfg.Endpoints[0].Name, cfg.Kind = "hook", publisher.NewWebhook(w)
+	cfg.Endpoints[0].Name, cfg.Kind = "hook", w
 	return cfg
 }
 
@@ -178,7 +178,7 @@ func TestAWebhooksAnswerMayBreakOff(t *testing.T) {
 		io.WriteString(w, "fewer")
 	}))
 	defer l.Close()
-	cfg := publisher.Config{Endpoints: []publisher.EndpointConfig{{URL: l.URL}}, Kind: publisher.NewWebhook(publisher.Webhook{})}
+	cfg := publisher.Config{Endpoints: []publisher.EndpointConfig{{URL: l.URL}}, Kind: publisher.Webhook{}}
 	check(t, destination(t, cfg).Publish(t.Context(), events(2), noOptions), 2, 0, 0)
 }
 
@@ -205,7 +205,7 @@ func faultOfTest(t *testing.T, cfg publisher.Config) error {
 func TestHeadersThatCannotBeSentAreRefused(t *testing.T) {
 	for name, value := range map[string]string{"X Key": "a", "X-Key": "a\r\nB: c", "content-length": "5", "Host": "other"} {
 		cfg := publisher.Config{
-			Kind:      publisher.NewWebhook(publisher.Webhook{Headers: map[string]string{name: value}}),
+			Kind:      publisher.Webhook{Headers: map[string]string{name: value}},
 			Endpoints: []publisher.EndpointConfig{{URL: "http://127.0.0.1:1"}},
 		}
 		if _, err := publisher.New(cfg, hclog.NewNullLogger(), publisher.NewMetrics(prometheus.NewRegistry())); err == nil || strings.Contains(err.Error(), value) && len(value) > 1 && value != "other" {

@@ -2,7 +2,6 @@ package publisher
 
 import (
 	"cmp"
-	"encoding/json"
 	"io"
 	"math"
 	"net/http"
@@ -30,17 +29,10 @@ type payload struct {
 	onProgress func()
 }
 
-// newRequestFormat returns the format of cfg's Kind, or of a LAM if the Kind is nil. Its MaxEvents
-// and MaxBytes are always set, and MaxBytes includes the limit of cfg.
+// newRequestFormat returns the format of cfg's Kind. Its MaxEvents and MaxBytes are always set, and
+// MaxBytes includes the limit of cfg.
 func newRequestFormat(cfg Config) RequestFormat {
-	format := RequestFormat{Head: `{"events":[`, Tail: "]}"}
-	if cfg.Kind != nil {
-		format = cfg.Kind.RequestFormat()
-	} else if cfg.AuthToken != "" {
-		token, _ := json.Marshal(cfg.AuthToken) // encoding a string cannot fail
-		format.Head = `{"auth_token":` + string(token) + `,"events":[`
-	}
-
+	format := cfg.Kind.RequestFormat()
 	format.MaxEvents = cmp.Or(format.MaxEvents, math.MaxInt)
 	format.MaxBytes = min(cmp.Or(format.MaxBytes, math.MaxInt), cfg.MaxPayloadBytes)
 	return format

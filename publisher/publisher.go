@@ -22,9 +22,8 @@ import (
 // Config describes one destination. A zero duration or size selects the default.
 type Config struct {
 	Name      string
-	Kind      Kind             // nil means Moogsoft's LAMs
+	Kind      Kind
 	Endpoints []EndpointConfig // in order of preference; at least one
-	AuthToken string           // sent to a LAM in the body, unless it is empty
 	// SecretKeys are only for redaction: the keys in the addresses, and those of all of the vendor's
 	// APIs, because one API may echo another's key.
 	SecretKeys      []string

@@ -13,6 +13,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/publisher"
+	"scomconnector/publisher/moogsoft"
 	"scomconnector/publisher/publishertest"
 )
 
@@ -58,6 +59,9 @@ func destination(t testing.TB, cfg publisher.Config) *publisher.Destination {
 	if cfg.Name == "" {
 		cfg.Name = "default"
 	}
+	if cfg.Kind == nil {
+		cfg.Kind = moogsoft.Kind{}
+	}
 	if cfg.ProbeInterval == 0 {
 		cfg.ProbeInterval = time.Hour
 	}
@@ -83,7 +87,7 @@ func destinationWithMetrics(t *testing.T, cfg publisher.Config) (*publisher.Dest
 }
 
 func to(lams ...*publishertest.Receiver) publisher.Config {
-	var cfg publisher.Config
+	cfg := publisher.Config{Kind: moogsoft.Kind{}}
 	for i, l := range lams {
 		cfg.Endpoints = append(cfg.Endpoints, publisher.EndpointConfig{Name: fmt.Sprintf("lam%d", i+1), URL: l.URL()})
 	}
@@ -149,7 +153,7 @@ func upTo(n int) []int {
 func TestPublishDeliversABatchInOrder(t *testing.T) {
 	l := lam(t, publishertest.Options{Token: `to"k<en>`})
 	cfg := to(l)
-	cfg.AuthToken = `to"k<en>`
+	cfg.Kind = moogsoft.Kind{AuthToken: `to"k<en>`}
 	d := destination(t, cfg)
 	batch := events(100)
 	check(t, d.Publish(t.Context(), batch, noOptions), 100, 0, 0)
@@ -172,7 +176,7 @@ func TestPublishKeepsTheHardCap(t *testing.T) {
 	for _, n := range []int{1, 2, 3, 7, 50} {
 		l := lam(t, publishertest.Options{})
 		cfg := to(l)
-		cfg.AuthToken = "secret"
+		cfg.Kind = moogsoft.Kind{AuthToken: "secret"}
 		cfg.MaxPayloadBytes = 1200
 		l.SetFaults(publishertest.Faults{MaxBodyBytes: 1200}) // one byte more is a 413
 		d := destination(t, cfg)
@@ -191,7 +195,7 @@ func TestRoomIsWhatTheCallerMayFill(t *testing.T) {
 	l := lam(t, publishertest.Options{})
 	batch := events(20)
 	cfg := to(l)
-	cfg.AuthToken = "secret"
+	cfg.Kind = moogsoft.Kind{AuthToken: "secret"}
 	cfg.MaxPayloadBytes = 1000
 	cfg.MaxPayloadBytes -= destination(t, cfg).Capacity()
 	for _, e := range batch {
@@ -233,6 +237,7 @@ func TestNewRefusesSettingsThatCannotWork(t *testing.T) {
 		{"proxy without a port", publisher.Config{Endpoints: []publisher.EndpointConfig{{Name: "a", URL: "https://h/", ProxyURL: "proxy"}}}, "HOST:PORT"},
 		{"no room", publisher.Config{MaxPayloadBytes: 10, Endpoints: []publisher.EndpointConfig{{Name: "a", URL: "https://h/"}}}, "no room"},
 	} {
+		c.cfg.Kind = moogsoft.Kind{}
 		_, err := publisher.New(c.cfg, hclog.NewNullLogger(), publisher.NewMetrics(prometheus.NewRegistry()))
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", c.what, err, c.want)

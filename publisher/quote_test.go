@@ -30,7 +30,11 @@ func TestAPageIsQuotedAsPeopleSeeIt(t *testing.T) {
 
 // A doubt saves the search for a bad event only while the LAM's answer is the same, however it is shown.
 func TestAnswersThatAreWithheldStillDiffer(t *testing.T) {
-	ep := &endpoint{certs: &certStore{}, configuredSecrets: redact.Set{Logins: []redact.Login{{User: "u", Password: "Tr0ub4dor&3-horse"}}}}
+	ep := &endpoint{
+		certs:             &certStore{},
+		session:           NewSession(Webhook{}.classify, nil),
+		configuredSecrets: redact.Set{Logins: []redact.Login{{User: "u", Password: "Tr0ub4dor&3-horse"}}},
+	}
 	read := func(body string) result {
 		out, _ := ep.readResponse(nil, &http.Response{StatusCode: http.StatusBadRequest, Body: io.NopCloser(strings.NewReader(body))}, nil)
 		return out

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"scomconnector/publisher"
+	"scomconnector/publisher/moogsoft"
 	"scomconnector/publisher/publishertest"
 )
 
@@ -54,7 +55,7 @@ func TestReachingALAMNeitherPostsNorLogsOn(t *testing.T) {
 		"a wrong address": {[]publisher.EndpointConfig{to(plain.URL(), ""), to("ftp://moog/", "")}, []string{"must begin with http"}},
 		"none at all":     {nil, []string{"no address is configured"}},
 	} {
-		err := publisher.CheckReachable(t.Context(), publisher.Config{Name: "default", Endpoints: c.lams})
+		err := publisher.CheckReachable(t.Context(), publisher.Config{Kind: moogsoft.Kind{}, Name: "default", Endpoints: c.lams})
 		if (err == nil) != (len(c.want) == 0) {
 			t.Errorf("%s: got %v", name, err)
 			continue
@@ -86,7 +87,7 @@ func TestReachEndsWithItsContext(t *testing.T) {
 		defer cancel()
 		begun := time.Now()
 		err := publisher.CheckReachable(ctx, publisher.Config{
-			Name:      "default",
+			Kind: moogsoft.Kind{}, Name: "default",
 			Endpoints: []publisher.EndpointConfig{{URL: "https://moog/"}, {URL: "http://moog/"}},
 			Dial:      hole,
 		})

@@ -11,6 +11,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/publisher"
+	"scomconnector/publisher/moogsoft"
 	"scomconnector/publisher/publishertest"
 )
 
@@ -382,7 +383,7 @@ func TestSecretsDoNotComeBackWithAnswers(t *testing.T) {
 		l := lam(t, publishertest.Options{})
 		l.SetFaults(publishertest.Faults{Status: 401, ContentType: "application/json", Body: answer})
 		cfg := to(l)
-		cfg.AuthToken = "tok&hunter2"
+		cfg.Kind = moogsoft.Kind{AuthToken: "tok&hunter2"}
 		cfg.Endpoints[0].URL += apiKey
 		cfg.Endpoints[0].Username, cfg.Endpoints[0].Password = "u", `pw"hunter2`
 		d := destination(t, cfg)

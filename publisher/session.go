@@ -18,9 +18,6 @@ func (ep *endpoint) sign(ctx context.Context, timeout time.Duration) (header htt
 		"Accept":       {"application/json"},
 		"User-Agent":   {"scomconnector"},
 	}
-	if ep.session == nil {
-		return header, result{}, true
-	}
 
 	ctx, cancel := context.WithTimeoutCause(ctx, ep.connectTimeout+timeout, errNoResponse)
 	defer cancel()
@@ -55,14 +52,10 @@ func (ep *endpoint) sign(ctx context.Context, timeout time.Duration) (header htt
 // duplicatePause is the duration of a Classification.Pause.
 const duplicatePause = 5 * time.Minute
 
-// classifyResponse interprets a response. It applies the rules for a LAM, and then lets the Session
-// override them.
+// classifyResponse interprets a response. The general rules word their result for a LAM, and
+// the Session of another type overrides them.
 func (ep *endpoint) classifyResponse(res *http.Response, body, sentEvent []byte) (out result, credentialsExpired bool) {
 	out = classify(res.StatusCode, res.Header.Get("Content-Type"), body)
-	if ep.session == nil {
-		return out, false
-	}
-
 	verdict := ep.session.Classify(Response{
 		Status:        res.StatusCode,
 		Header:        res.Header,
@@ -70,10 +63,14 @@ func (ep *endpoint) classifyResponse(res *http.Response, body, sentEvent []byte)
 		IsHTML:        out.isHTML,
 		IsPlainText:   out.isPlainText,
 		FailureMarker: out.failureMarker,
+		LooksAccepted: out.class == classAccepted,
 		sentEvent:     sentEvent,
 	})
 	if verdict.Accepted {
 		return result{class: classAccepted, label: labelAccepted, status: res.StatusCode, isHTML: out.isHTML, receipt: body}, false
+	}
+	if ep.isLAM {
+		return out, false
 	}
 
 	httpStatus := "HTTP " + statusText(res.StatusCode)
@@ -116,7 +113,7 @@ func (ep *endpoint) classifyResponse(res *http.Response, body, sentEvent []byte)
 
 // cause returns the variant of c whose remedy suits this endpoint's type.
 func (ep *endpoint) cause(c alert.Cause) alert.Cause {
-	if ep.session == nil {
+	if ep.isLAM {
 		return c
 	}
 	return c.ForNonLAM()

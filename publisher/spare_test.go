@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"scomconnector/publisher"
+	"scomconnector/publisher/moogsoft"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/pipenet"
 )
@@ -68,7 +69,7 @@ func TestARepeatedFailureIsLoggedOnce(t *testing.T) {
 		defer l.Close()
 		var out bytes.Buffer
 		d, err := publisher.New(publisher.Config{
-			Name: "default", Dial: network.Dialer("connector"), AuthToken: "hunter2-token",
+			Name: "default", Dial: network.Dialer("connector"), Kind: moogsoft.Kind{AuthToken: "hunter2-token"},
 			Endpoints: []publisher.EndpointConfig{{Name: "moog", URL: "http://scott:hunter2@lam/"}},
 		}, hclog.New(&hclog.LoggerOptions{Output: &out, Level: hclog.Debug}), publisher.NewMetrics(prometheus.NewRegistry()))
 		if err != nil {

@@ -61,7 +61,7 @@ func TestTheSecretPartOfAnAddressIsNotShown(t *testing.T) {
 				fmt.Fprintf(w, "cannot take %s now", text)
 			}))
 			log := new(strings.Builder)
-			cfg := publisher.Config{Endpoints: []publisher.EndpointConfig{{URL: l.URL + "/hook", URLSecret: secret}}, Kind: publisher.NewWebhook(publisher.Webhook{})}
+			cfg := publisher.Config{Endpoints: []publisher.EndpointConfig{{URL: l.URL + "/hook", URLSecret: secret}}, Kind: publisher.Webhook{}}
 			d := loud(t, cfg, log)
 			got := d.Publish(t.Context(), events(1), noOptions)
 			l.Close()

@@ -13,6 +13,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/publisher"
+	"scomconnector/publisher/moogsoft"
 	"scomconnector/publisher/publishertest"
 )
 
@@ -274,7 +275,7 @@ func TestConnectionTestsDoNotLogOnToAProxy(t *testing.T) {
 
 func TestTwoLAMsOfOneNameAreToldApart(t *testing.T) {
 	a, b := lam(t, publishertest.Options{}), lam(t, publishertest.Options{})
-	cfg := publisher.Config{Endpoints: []publisher.EndpointConfig{{Name: "moog", URL: a.URL()}, {Name: "moog", URL: b.URL()}}}
+	cfg := publisher.Config{Kind: moogsoft.Kind{}, Endpoints: []publisher.EndpointConfig{{Name: "moog", URL: a.URL()}, {Name: "moog", URL: b.URL()}}}
 	s := destination(t, cfg).Status()
 	if s[0].Name != "moog" || s[1].Name != "moog (2)" {
 		t.Errorf("got %q and %q", s[0].Name, s[1].Name)
@@ -306,7 +307,7 @@ func TestAnExpiredClientCertificateIsNamedIfTheServerAsksForOne(t *testing.T) {
 		if got.Err == nil || strings.Contains(got.Err.Error(), "expired on") != want {
 			t.Errorf("%v: got %v, want the expiry named: %v", auth, got.Err, want)
 		}
-		cfg.Kind = publisher.NewWebhook(publisher.Webhook{})
+		cfg.Kind = publisher.Webhook{}
 		got = destination(t, cfg).Publish(t.Context(), events(1), noOptions)
 		if len(got.Rejections) != 1 || strings.Contains(got.Rejections[0].Summary, "expired on") != want {
 			t.Errorf("%v: a webhook got %+v, want the expiry named: %v", auth, got, want)

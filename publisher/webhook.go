@@ -41,9 +41,6 @@ type Webhook struct {
 	NoFalls  bool      // as in RequestFormat
 }
 
-// NewWebhook returns w as a Kind.
-func NewWebhook(w Webhook) Kind { return w }
-
 // RequestFormat implements Kind.
 func (w Webhook) RequestFormat() RequestFormat {
 	f := w.envelope()
@@ -81,8 +78,11 @@ func (w Webhook) openObjectWithFields() string {
 	return text
 }
 
-// reservedHeaders are the headers that the HTTP client controls.
-var reservedHeaders = []string{"Connection", "Content-Encoding", "Content-Length", "Host", "Transfer-Encoding"}
+// isReservedHeader reports whether the HTTP client controls the header.
+func isReservedHeader(name string) bool {
+	reserved := []string{"Connection", "Content-Encoding", "Content-Length", "Host", "Transfer-Encoding"}
+	return slices.Contains(reserved, http.CanonicalHeaderKey(name))
+}
 
 // Open implements Kind.
 func (w Webhook) Open(cfg SessionConfig) (Session, error) {
@@ -96,7 +96,7 @@ func (w Webhook) Open(cfg SessionConfig) (Session, error) {
 		return nil, errors.New("the address for closes needs an object as the body, and the server of the other address")
 	}
 	for name, value := range w.Headers {
-		if slices.Contains(reservedHeaders, http.CanonicalHeaderKey(name)) {
+		if isReservedHeader(name) {
 			return nil, fmt.Errorf("header %s follows from the request and cannot be set", name)
 		}
 		if !httpguts.ValidHeaderFieldName(name) {

@@ -110,7 +110,7 @@ func (a *destinationAdder) run(t terminal, n *nodeClient, typ string, force bool
 	if err := change.computeDiff(); err != nil {
 		return err
 	}
-	if typ == settings.TypeSlack || typ == settings.TypeTeams {
+	if a.entry.ShowsTests() {
 		change.finalTest = func() error { return a.offerTestMessage(t, n, force) }
 	}
 	err = change.apply(t)
@@ -190,9 +190,8 @@ func (a *destinationAdder) promptForMissingKeys(t terminal, n *nodeClient, typ s
 	}
 
 	for key, accepted := a.entry.NextMissingKey(); key != ""; key, accepted = a.entry.NextMissingKey() {
-		if typ == settings.TypeServiceNow && key == "ApiKey" && isTerminal(t.in) {
-			fmt.Fprintln(t.err,
-				"For a user and password instead, repeat the command with --set Username=NAME; for OAuth, with --set ClientId=ID.")
+		if hint := a.entry.Hint(key); hint != "" && isTerminal(t.in) {
+			fmt.Fprintln(t.err, hint)
 		}
 		if err := a.promptUntilValid(t, key, func() error { return a.promptForKey(t, n, key, accepted) }); err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"scomconnector/poller/kit/lists"
+	"scomconnector/publisher"
 )
 
 // AlarmsKey is the key that, when false, withholds the connector's alarms that are not about the
@@ -19,12 +20,12 @@ func (d Destination) GetsAlarms() bool { return d.AcceptsSelfEvents() && !d.alar
 // already pages for the connector's alarms. It returns "" if there is none, if the type itself is
 // not PagesForEveryEvent, or if the entry sets Alarms.
 func (n *EntryBuilder) EarlierPagerWithAlarms() string {
-	if n.typ.paging != PagesForEveryEvent || n.Has(AlarmsKey) {
+	if n.typ.Paging != publisher.PagesForEveryEvent || n.Has(AlarmsKey) {
 		return ""
 	}
 	c, _ := n.Parse("") // faults are reported when the change is previewed
 	e, _ := lists.Find(c.Destinations[:max(len(c.Destinations)-1, 0)], func(e DestinationEntry) bool {
-		return e.Type == n.typ.name && e.Alarms
+		return e.Type == n.typ.Name && e.Alarms
 	})
 	return e.Name
 }
@@ -35,7 +36,7 @@ func (n *EntryBuilder) EarlierPagerWithAlarms() string {
 func (c *Checker) warnOfNoAlarms(s *Cluster) {
 	if s.HasDestination() && !slices.ContainsFunc(s.AllDestinations(), Destination.GetsAlarms) {
 		c.Warn("Destinations", `no destination gets the connector's own alarms, so nobody is told of an outage: `+
-			`remove "%s": false from an entry, or add a destination of another type than %s`, AlarmsKey, TypeAzure)
+			`remove "%s": false from an entry, or add a destination that is not a log table`, AlarmsKey)
 		return
 	}
 

@@ -8,11 +8,11 @@ import (
 func TestOnlyASecondPagerIsAskedAboutAlarms(t *testing.T) {
 	const pager = `{"Name": "ops", "Type": "pagerduty", "RoutingKey": "file:key"`
 	for _, c := range []struct{ name, entries, typ, own, want string }{
-		{name: "the first pager", typ: TypePagerDuty},
-		{name: "the second pager", entries: pager + `}`, typ: TypePagerDuty, want: "ops"},
-		{name: "the first has no alarms", entries: pager + `, "Alarms": false}`, typ: TypePagerDuty},
-		{name: "the key is given", entries: pager + `}`, typ: TypePagerDuty, own: "true"},
-		{name: "a chat", entries: pager + `}`, typ: TypeSlack},
+		{name: "the first pager", typ: "pagerduty"},
+		{name: "the second pager", entries: pager + `}`, typ: "pagerduty", want: "ops"},
+		{name: "the first has no alarms", entries: pager + `, "Alarms": false}`, typ: "pagerduty"},
+		{name: "the key is given", entries: pager + `}`, typ: "pagerduty", own: "true"},
+		{name: "a chat", entries: pager + `}`, typ: "slack"},
 	} {
 		text := strings.Replace(goodCluster, `"ScomServers"`, `"Destinations": [`+c.entries+`], "ScomServers"`, 1)
 		entry, err := AddDestination([]byte(text), c.typ, "new")

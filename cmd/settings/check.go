@@ -234,13 +234,24 @@ func (c *Checker) checkCluster(cfg *Cluster) {
 }
 
 func (c *Checker) checkDestinationSecrets(d *DestinationEntry, path string) {
-	if check := typeNamed(d.Type).checkSecrets; check != nil {
-		check(d, c, path)
+	entry, _ := d.resolved(StreamAlerts, false) // checkSecret reports an unreadable secret
+	if check := typeNamed(d.Type).CheckSecrets; check != nil {
+		found := publisher.Checker{Entry: entry}
+		check(&found)
+		for _, p := range found.Problems {
+			if p.Level == publisher.LevelWarning {
+				c.Warn(path+"."+p.Key, "%s", problemText(p))
+			} else {
+				c.AddFault(path+"."+p.Key, "%s", problemText(p))
+			}
+		}
 	}
-	if _, err := d.UrlSecret.Resolve(); err != nil {
-		return // checkSecret reports this error
+
+	endpoint := publisher.EndpointConfig{URL: d.Url, URLSecret: entry.Text(publisher.URLSecret)}
+	if endpoint.URLSecret == "" {
+		return
 	}
-	_, err := d.resolveURLSecret()
+	_, err := endpoint.Target()
 	if problem, ok := errors.AsType[publisher.URLSecretError](err); ok {
 		c.AddFault(path+".UrlSecret", "%s", string(problem))
 	} else if err != nil {

@@ -9,7 +9,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/certfile"
-	"scomconnector/publisher/azure"
+	"scomconnector/publisher"
 )
 
 const (
@@ -58,13 +58,12 @@ func (c *Checker) checkHTTPS(n *Node) {
 	}
 }
 
-// checkAzureCert checks the certificate file with which a node logs on to Azure. The file may also
-// be PFX.
-func (c *Checker) checkAzureCert(key, path string) {
+// checkLogonCert checks the certificate file with which a node logs on, as its type loads it.
+func (c *Checker) checkLogonCert(key, path string, load func(string) ([]*x509.Certificate, error)) {
 	if path == "" {
 		return
 	}
-	chain, _, err := azure.LoadCertificate(path)
+	chain, err := load(path)
 	if err != nil {
 		c.AddFault(key, "%v", err)
 		return
@@ -210,10 +209,12 @@ func (c *Checker) checkClientCerts(s *Cluster) {
 		}
 	}
 	for i, d := range s.Destinations {
-		if key := fmt.Sprintf("Destinations[%d].ClientCertFile", i); typeNamed(d.Type).certIsForLogon {
-			c.checkAzureCert(key, d.ClientCertFile)
+		key := fmt.Sprintf("Destinations[%d].ClientCertFile", i)
+		file := d.value(publisher.ClientCertFile).text
+		if load := typeNamed(d.Type).LoadLogonCert; load != nil {
+			c.checkLogonCert(key, file, load)
 		} else {
-			c.checkKeyPair(key, d.ClientCertFile, d.ClientCertFile)
+			c.checkKeyPair(key, file, file)
 		}
 	}
 }

@@ -67,7 +67,7 @@ func TestPagesAndCloseURLNoneHaveSafeDefaults(t *testing.T) {
 	} {
 		c, _ := parseWebhook(t, keys)
 		sending := c.SendPolicy(c.AllDestinations()[0])
-		if got := sending.Changes + " " + sending.FirstStart; got != want {
+		if got := string(sending.Changes) + " " + sending.FirstStart; got != want {
 			t.Errorf("%s: got Changes and FirstStart %q, want %q", keys, got, want)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/scom"
+	"scomconnector/publisher"
 	"scomconnector/publisher/normalise"
 )
 
@@ -104,7 +105,7 @@ func (s *ScomServer) check(r *reader, path string, winAuth bool) {
 	if problem := consoleAddressProblem(s.Url); problem != "" {
 		r.warnInvalid(s.addressKey(r, path), "such as https://scom1.contoso.com/OperationsManager", "%s", problem)
 	}
-	if strings.HasPrefix(s.Url, "http://") && !isLoopbackLink(s.Url) {
+	if publisher.IsUnencrypted(s.Url) {
 		exposed := "the password"
 		if s.Auth != scom.AuthNetwork && s.LoginForm == "" {
 			exposed = "alerts and the session"
@@ -151,14 +152,16 @@ func (m *MoogServer) check(r *reader, path string) {
 
 	m.Password.allowNonUTF8()
 	m.ProxyPassword.allowNonUTF8()
-	if strings.HasPrefix(m.Address, "http://") && !isLoopbackLink(m.Address) {
+	if publisher.IsUnencrypted(m.Address) {
 		r.warn(path, "%s is not encrypted: others on the network can read alerts and the token", m.Address)
 	}
 	m.Name = cmp.Or(m.MoogAddressDisplay, m.Address)
 	if (m.ClientCertFile == "") != (m.ClientKeyFile == "") {
 		r.addFault(path, "", "ClientCertFile and ClientKeyFile must be set together: one of them is missing")
 	}
-	checkBasicAuth(r, path, m.Username, m.Password)
+	if m.Username != "" && m.Password.IsZero() && !r.hasFault(path+".Password") {
+		r.addFault(path+".Password", AcceptedSecretForms, "is empty although there is a Username")
+	}
 	if m.IsProxyRequired {
 		m.checkProxy(r, path)
 	}

@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/tailscale/hujson"
+
+	"scomconnector/publisher"
 )
 
 // EntryBuilder adds a destination's entry to a settings text, key by key, and preserves the text's
@@ -23,7 +25,7 @@ type EntryBuilder struct {
 	entry             *hujson.Value // the new entry, within root
 	path              string        // the entry's key path, such as Destinations[2]
 	keys              []key         // the keys that the entry may have
-	typ               destinationType
+	typ               *publisher.Type
 	plainReplacements []string // pairs of a secret's reference and its plain: form, both as JSON
 
 	newline, indent string // the text's line end, and one level of its indentation
@@ -57,7 +59,7 @@ func AddDestination(text []byte, typeName, name string) (*EntryBuilder, error) {
 
 	e := new(DestinationEntry)
 	builder.AddressKey = "Url"
-	builder.keys = append(e.commonKeys(), builder.typ.keys(e)...)
+	builder.keys = append(e.commonKeys(), e.typeKeys(builder.typ)...)
 	builder.appendTo("Destinations")
 	builder.NameKey = "Name"
 	builder.Set(builder.NameKey, name)
@@ -216,7 +218,7 @@ func (n *EntryBuilder) Parse(dir string) (*Cluster, Faults) {
 // IsPager reports whether the entry's destination follows the rules for pagers.
 func (n *EntryBuilder) IsPager() bool {
 	c, _ := n.Parse("")
-	return n.typ.name != TypeLAM && len(c.Destinations) > 0 && c.Destinations[len(c.Destinations)-1].isPager()
+	return n.typ.Name != TypeLAM && len(c.Destinations) > 0 && c.Destinations[len(c.Destinations)-1].isPager()
 }
 
 // Checkpoint returns a function that restores the entry to its current content.
@@ -232,7 +234,7 @@ func (n *EntryBuilder) Check(name string) error {
 	if name == "UrlSecret" && !n.Has("Url") {
 		return errors.New(n.Label(name) + ": is not a whole address that begins with https://")
 	}
-	if last := len(c.Destinations) - 1; last >= 0 && n.typ.name != TypeLAM {
+	if last := len(c.Destinations) - 1; last >= 0 && n.typ.Name != TypeLAM {
 		secretChecker := &Checker{report: &report, lineOfKey: func(string) int { return 0 }}
 		secretChecker.checkDestinationSecrets(&c.Destinations[last], n.path)
 	}
@@ -248,7 +250,18 @@ func (n *EntryBuilder) Check(name string) error {
 }
 
 // Label returns the vendor's name for a key's value, or else the key's name.
-func (n *EntryBuilder) Label(name string) string { return cmp.Or(n.typ.labels[name], name) }
+func (n *EntryBuilder) Label(name string) string {
+	if name == "Url" {
+		return cmp.Or(n.typ.URLLabel, name)
+	}
+	return cmp.Or(declared(n.typ, name).Label, name)
+}
+
+// Hint returns the text to print before prompting for a key, or "".
+func (n *EntryBuilder) Hint(name string) string { return declared(n.typ, name).Hint }
+
+// ShowsTests reports whether people see a test message at the entry's type, without being paged.
+func (n *EntryBuilder) ShowsTests() bool { return n.typ.LifeCycle.PeopleReadEnds }
 
 // Has reports whether the key is set.
 func (n *EntryBuilder) Has(name string) bool { return objectMembers(n.entry)[name] != nil }
@@ -257,9 +270,9 @@ func (n *EntryBuilder) Has(name string) bool { return objectMembers(n.entry)[nam
 // is missing. It relies on the type's own checks.
 func (n *EntryBuilder) NextMissingKey() (name, accepted string) {
 	switch {
-	case n.typ.usualSecret == "UrlSecret" && !n.Has("Url") && !n.Has("UrlSecret"):
+	case n.typ.UsualSecret == "UrlSecret" && !n.Has("Url") && !n.Has("UrlSecret"):
 		return "UrlSecret", ""
-	case n.typ.defaultURL == "" && !n.Has(n.AddressKey):
+	case n.typ.DefaultURL == "" && !n.Has(n.AddressKey):
 		return n.AddressKey, "an address that begins with http:// or https://"
 	}
 
@@ -267,7 +280,7 @@ func (n *EntryBuilder) NextMissingKey() (name, accepted string) {
 	for _, f := range faults {
 		name := strings.TrimPrefix(f.Key, n.path+".")
 		if f.Key == n.path { // the entry has no logon method
-			name = n.typ.usualSecret
+			name = n.typ.UsualSecret
 		}
 		if _, known := findKey(n.keys, name); known && strings.HasPrefix(f.Key, n.path) && !n.Has(name) {
 			return name, f.Accepted

@@ -18,8 +18,8 @@ const beforeAdding = `{ // first
 
 func TestEachTypeAsksForWhatItNeedsAndKeepsTheComments(t *testing.T) {
 	asks := map[string]string{
-		TypeLAM: "MoogUrl", TypeWebhook: "Url", TypeApex: "Url ApiKey", TypePagerDuty: "RoutingKey", TypeServiceNow: "Url ApiKey",
-		TypeSlack: "UrlSecret", TypeTeams: "UrlSecret", TypeAlertmanager: "Url", TypeAzure: "Url RuleId Stream ClientSecret TenantId ClientId",
+		TypeLAM: "MoogUrl", TypeWebhook: "Url", "apex-aiops": "Url ApiKey", "pagerduty": "RoutingKey", "servicenow": "Url ApiKey",
+		"slack": "UrlSecret", "teams": "UrlSecret", "alertmanager": "Url", "azure-logs": "Url RuleId Stream ClientSecret TenantId ClientId",
 	}
 	answers := map[string]string{
 		"Url": "https://new", "MoogUrl": "https://new/events", "RuleId": "dcr-" + strings.Repeat("0", 32), "Stream": "Custom-A", "TenantId": "t", "ClientId": "12",
@@ -57,10 +57,10 @@ func TestATestFindsAWrongSecretAndClaimsNoMoreThanItKnows(t *testing.T) {
 		proves                 bool
 	}{
 		{TypeLAM, "Password", key, "/events", publishertest.New(publishertest.Options{User: "u", Password: key}), true},
-		{TypePagerDuty, "RoutingKey", key, "", publishertest.NewPagerDuty(key).Receiver, false},
-		{TypeServiceNow, "ApiKey", key, "", publishertest.NewServiceNow(publishertest.ServiceNowAccess{LoggedOn: hasKey}).Receiver, true},
-		{TypeSlack, "UrlSecret", publishertest.SlackPath, "", publishertest.NewSlack().Receiver, true},
-		{TypeApex, "ApiKey", key, publishertest.ApexPath, publishertest.NewApex(publishertest.Apex{Key: key}), false},
+		{"pagerduty", "RoutingKey", key, "", publishertest.NewPagerDuty(key).Receiver, false},
+		{"servicenow", "ApiKey", key, "", publishertest.NewServiceNow(publishertest.ServiceNowAccess{LoggedOn: hasKey}).Receiver, true},
+		{"slack", "UrlSecret", publishertest.SlackPath, "", publishertest.NewSlack().Receiver, true},
+		{"apex-aiops", "ApiKey", key, publishertest.ApexPath, publishertest.NewApex(publishertest.Apex{Key: key}), false},
 	} {
 		ln, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
@@ -81,7 +81,7 @@ func TestATestFindsAWrongSecretAndClaimsNoMoreThanItKnows(t *testing.T) {
 				t.Errorf("%s, right secret %t: got %+v, %v", c.typ, right, got, err)
 			}
 		}
-		if n := c.server.Counts().Events; n > 0 && c.typ != TypePagerDuty { // which gets a resolve
+		if n := c.server.Counts().Events; n > 0 && c.typ != "pagerduty" { // which gets a resolve
 			t.Errorf("%s got %d events", c.typ, n)
 		}
 	}
@@ -89,10 +89,10 @@ func TestATestFindsAWrongSecretAndClaimsNoMoreThanItKnows(t *testing.T) {
 
 func TestAListTakesPlainValues(t *testing.T) {
 	for _, c := range []struct{ typ, key, typed, want string }{
-		{TypeServiceNow, "SyncBack", "close", `["close"]`},
-		{TypeServiceNow, "SyncBack", "close, ticket", `["close","ticket"]`},
-		{TypeServiceNow, "SyncBack", "[close,ticket]", `["close","ticket"]`},
-		{TypeServiceNow, "SyncBack", "[]", `[]`},
+		{"servicenow", "SyncBack", "close", `["close"]`},
+		{"servicenow", "SyncBack", "close, ticket", `["close","ticket"]`},
+		{"servicenow", "SyncBack", "[close,ticket]", `["close","ticket"]`},
+		{"servicenow", "SyncBack", "[]", `[]`},
 		{TypeWebhook, "Groups", "[EU] SQL Servers", `["[EU] SQL Servers"]`},
 		{TypeWebhook, "Groups", "2022", `["2022"]`},
 		{TypeWebhook, "Groups", `["a, b"]`, `["a, b"]`},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -15,51 +14,52 @@ import (
 
 // publisherConfig completes cfg for a destination that is not a LAM, with all secrets resolved.
 func (e *DestinationEntry) publisherConfig(cfg publisher.Config, stream string) (publisher.Config, error) {
-	endpoint := publisher.EndpointConfig{
-		Name: e.Name, URL: e.Url, PublicKeyFile: e.CaFile, Username: e.Username,
-	}
-	var err error
-	endpoint.Password, err = e.Password.Resolve()
+	entry, err := e.resolved(stream, false)
 	if err != nil {
-		return cfg, fmt.Errorf("its password: %w", err)
+		return cfg, err
+	}
+	endpoint := publisher.EndpointConfig{
+		Name:          e.Name,
+		URL:           e.Url,
+		URLSecret:     entry.Text(publisher.URLSecret),
+		PublicKeyFile: e.CaFile,
+		Username:      entry.Text(publisher.Username),
+		Password:      entry.Text(publisher.Password),
 	}
 	endpoint.ProxyURL, endpoint.ProxyUsername, endpoint.ProxyPassword, err = e.resolveProxy()
 	if err != nil {
 		return cfg, fmt.Errorf("its proxy: %w", err)
 	}
-	endpoint.URLSecret, err = e.resolveURLSecret()
-	if err != nil {
-		return cfg, err
-	}
-
-	cfg.SecretKeys = slices.Concat(cfg.SecretKeys, publisher.PathSecrets(e.Url), publisher.PathSecrets(e.CloseUrl))
-	for _, key := range []Secret{e.ApiKey, e.RoutingKey} {
-		if text, _ := key.Resolve(); text != "" { // the Kind that needs a key reports its error
-			cfg.SecretKeys = append(cfg.SecretKeys, trimmed(text))
+	if endpoint.URLSecret != "" {
+		if _, err := endpoint.Target(); err != nil {
+			return cfg, err
 		}
 	}
 
-	typ := typeNamed(e.Type)
-	if !typ.certIsForLogon {
-		endpoint.ClientCertFile = e.ClientCertFile
-		endpoint.ClientKeyFile = e.ClientCertFile
+	t := typeNamed(e.Type)
+	if t.LoadLogonCert == nil {
+		endpoint.ClientCertFile = entry.Text(publisher.ClientCertFile)
+		endpoint.ClientKeyFile = endpoint.ClientCertFile
 	}
-	cfg.Kind, err = typ.kind(e, stream)
+	cfg.Kind = t.Open(entry)
 	cfg.Endpoints = []publisher.EndpointConfig{endpoint}
-	return cfg, err
+	cfg.SecretKeys = secretTexts(t, entry)
+	return cfg, nil
 }
 
-// resolveURLSecret returns the secret part of the address. It fails if that part does not fit Url.
-func (e *DestinationEntry) resolveURLSecret() (string, error) {
-	secret, err := e.UrlSecret.Resolve()
-	if err != nil {
-		return "", fmt.Errorf("its UrlSecret: %w", err)
+// secretTexts returns the keys in the entry's addresses, and its tokens. The endpoint adds the
+// parts of UrlSecret, and the Kind its other secrets.
+func secretTexts(t *publisher.Type, entry publisher.Entry) []string {
+	texts := publisher.PathSecrets(entry.URL)
+	for _, k := range t.Keys {
+		switch text := entry.Text(k); {
+		case k.Form == publisher.FormParsed: // such as CloseUrl
+			texts = append(texts, publisher.PathSecrets(text)...)
+		case k.Form == publisher.FormToken && k.Name != publisher.URLSecret.Name && text != "":
+			texts = append(texts, k.WithoutScheme(text))
+		}
 	}
-	if secret == "" {
-		return "", nil
-	}
-	_, err = publisher.EndpointConfig{URL: e.Url, URLSecret: secret}.Target()
-	return secret, err
+	return texts
 }
 
 // resolveProxy resolves ProxyUrl and splits it into HOST:PORT, user and password.

@@ -3,8 +3,10 @@ package settings
 import (
 	"cmp"
 	"fmt"
+	"reflect"
 	"strings"
 
+	"scomconnector/publisher"
 	"scomconnector/publisher/normalise"
 )
 
@@ -44,7 +46,7 @@ func (c *Cluster) checkEntries(r *reader) {
 		case e.Type != TypeLAM:
 			e.checkAddress(r, path)
 			c.checkSyncBack(r, path, e)
-			e.checkSharedAlertmanager(r, path, c.Destinations[:i])
+			e.checkSharedAddress(r, path, c.Destinations[:i])
 		case !isLAMName && len(e.givenNonLAMKeys(r, path)) > 0:
 			r.addFault(path+".Type", strings.Join(TypeNames()[1:], ", "), "is missing")
 		case !hasAddress:
@@ -80,7 +82,7 @@ func (e *DestinationEntry) checkKeys(r *reader, path string) {
 	if e.Type == TypeLAM && !r.isSet(path+".Type") && r.isSet(path+".Url") {
 		return // Type is missing, and that is the only fault worth reporting
 	}
-	typeKeys := typeNamed(e.Type).keys(new(DestinationEntry))
+	typeKeys := new(DestinationEntry).typeKeys(typeNamed(e.Type))
 	for _, k := range e.givenNonLAMKeys(r, path) {
 		if _, belongs := findKey(typeKeys, k); belongs {
 			continue
@@ -95,7 +97,7 @@ func (e *DestinationEntry) checkKeys(r *reader, path string) {
 
 // checkAddress checks the destination's address, and runs the checks of its type.
 func (e *DestinationEntry) checkAddress(r *reader, path string) {
-	e.Url = cmp.Or(e.Url, typeNamed(e.Type).defaultURL)
+	e.Url = cmp.Or(e.Url, typeNamed(e.Type).DefaultURL)
 	if e.Url == "" && !r.hasFault(path+".Url") {
 		r.addFault(path+".Url", "an address that begins with http:// or https://", "is missing")
 	}
@@ -104,16 +106,22 @@ func (e *DestinationEntry) checkAddress(r *reader, path string) {
 			r.warnInvalid(path+".Url", "such as https://events.contoso.com/scom", "%s", problem)
 		}
 	}
-	typeNamed(e.Type).check(e, r, path)
-	if strings.HasPrefix(e.Url, "http://") && !isLoopbackLink(e.Url) {
+	e.checkValues(r, path)
+	if publisher.IsUnencrypted(e.Url) {
 		r.warn(path+".Url", "is not encrypted: others on the network can read alerts and credentials")
 	}
 }
 
-// requireKey reports a fault if a key that the entry's type needs is not set.
-func (e *DestinationEntry) requireKey(r *reader, path, key, accepted string, isSet bool) {
-	if !isSet && !r.hasFault(path+"."+key) {
-		r.addFault(path+"."+key, accepted, "is missing: %s needs it", e.Type)
+// checkSharedAddress gives the type's SharedAddressWarning. Headers or a user may select separate
+// tenants at one address.
+func (e *DestinationEntry) checkSharedAddress(r *reader, path string, earlier []DestinationEntry) {
+	warning := typeNamed(e.Type).SharedAddressWarning
+	for _, other := range earlier {
+		same := func(k publisher.Key) bool { return reflect.DeepEqual(e.value(k), other.value(k)) }
+		sameTenant := same(publisher.Username) && same(publisher.Headers)
+		if warning != "" && other.Type == e.Type && sameAddress(e.Url, other.Url) && sameTenant {
+			r.warn(path+".Url", "is also that of destination %s: %s", other.Name, warning)
+		}
 	}
 }
 
@@ -126,7 +134,7 @@ func hasUnsupportedWildcard(host string) bool {
 // checkSelection checks the entry's Computers, and compiles the expressions that select and map its
 // alerts and events.
 func (c *Cluster) checkSelection(r *reader, path string, e *DestinationEntry) {
-	events := normalise.Config{ForSCOMEvents: true, Shape: e.shape(StreamEvents)}
+	events := normalise.Config{ForSCOMEvents: true, Shape: e.traits(StreamEvents).Shape}
 	if e.setsEventFilter || e.setsEventMapping {
 		events.Filter = e.EventFilter
 		events.Mapping = e.EventMapping
@@ -139,7 +147,8 @@ func (c *Cluster) checkSelection(r *reader, path string, e *DestinationEntry) {
 		}
 	}
 
-	cfg := normalise.Config{Computers: e.Computers, Shape: e.shape(StreamAlerts), Closes: e.closeConfig()}
+	traits := e.traits(StreamAlerts)
+	cfg := normalise.Config{Computers: e.Computers, Shape: traits.Shape, Closes: traits.Closes}
 	if e.setsFilter {
 		cfg.Filter = e.Filter
 	}

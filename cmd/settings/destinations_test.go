@@ -159,13 +159,13 @@ func TestAWebhooksClientHasAllItsSecrets(t *testing.T) {
 	got, err := c.PublisherConfig(c.AllDestinations()[1])
 	want := publisher.Config{
 		Name: "hook", MaxPayloadBytes: 1 << 20,
-		Kind: publisher.NewWebhook(publisher.Webhook{
+		Kind: publisher.Webhook{
 			Body:            publisher.BodyWrapped,
 			ListName:        "records",
 			SuccessStatuses: []int{202},
 			Headers:         map[string]string{"X-Key": "k3y"},
 			Fields:          map[string]string{"app_key": "k4y"},
-		}),
+		},
 		Endpoints: []publisher.EndpointConfig{{
 			Name: "hook", URL: "https://h/x", PublicKeyFile: filepath.Join(dir, "ca.pem"), ClientCertFile: filepath.Join(dir, "me.pem"), ClientKeyFile: filepath.Join(dir, "me.pem"),
 			ProxyURL: "proxy:3128", ProxyUsername: "u", ProxyPassword: "p@ss",
@@ -177,7 +177,7 @@ func TestAWebhooksClientHasAllItsSecrets(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, "hook-key")); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.CheckReadable(); err == nil || !strings.Contains(err.Error(), "destination hook: its header X-Key: read the secret") {
+	if err := c.CheckReadable(); err == nil || !strings.Contains(err.Error(), "destination hook: its Headers.X-Key: read the secret") {
 		t.Errorf("without the file: %v", err)
 	}
 }

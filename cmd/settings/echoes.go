@@ -39,5 +39,5 @@ func (c *Cluster) EchoPolicy(d Destination) EchoPolicy {
 	return EchoNone
 }
 
-// IsMoogsoft reports whether the destination is a LAM or APEX AIOps.
-func (d Destination) IsMoogsoft() bool { return typeNamed(d.Type).isMoogsoft }
+// IsMoogsoft reports whether the destination is one of Moogsoft's products.
+func (d Destination) IsMoogsoft() bool { return typeNamed(d.Type).IsMoogsoft }

@@ -7,6 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"scomconnector/publisher"
+	"scomconnector/publisher/types"
 )
 
 var keepSettings = flag.String("keep-settings", "", "write testdata/frozen/`VERSION`, once for each release")
@@ -76,6 +79,32 @@ func valuesIn(t *testing.T, dir string) []byte {
 		t.Fatal(err)
 	}
 	return append(text, '\n')
+}
+
+// MarshalJSON adds the values of the keys that the types declare to the entry's fields.
+func (e DestinationEntry) MarshalJSON() ([]byte, error) {
+	type fields DestinationEntry
+	all := map[string]any{}
+	if err := json.Unmarshal(publisher.CompactJSON(fields(e)), &all); err != nil {
+		return nil, err
+	}
+	for _, typ := range types.All {
+		for _, k := range typ.Keys {
+			switch v := e.value(k); k.Form {
+			case publisher.FormFlag:
+				all[k.Name] = v.flag
+			case publisher.FormStatuses:
+				all[k.Name] = v.statuses
+			case publisher.FormPassword, publisher.FormToken:
+				all[k.Name] = v.secret
+			case publisher.FormSecrets:
+				all[k.Name] = v.secrets
+			default:
+				all[k.Name] = v.text
+			}
+		}
+	}
+	return json.Marshal(all)
 }
 
 func decodeValues(t *testing.T, text []byte) (values any) {

@@ -8,6 +8,8 @@ import (
 	"unicode"
 
 	"scomconnector/poller/kit/lists"
+	"scomconnector/publisher"
+	"scomconnector/publisher/types"
 )
 
 // jsonSchema is a JSON Schema of draft 7, which editors widely support. It accepts everything that
@@ -61,8 +63,8 @@ func ClusterSchema() []byte {
 	for _, inherited := range []string{"SendOwnChanges", "SendRepeatCounts", "MaxRequestsPerMinute"} {
 		entry.Properties[inherited].Default = nil // the default comes from the type or the shared key
 	}
-	for _, t := range destinationTypes() {
-		entry.AllOf = append(entry.AllOf, t.schema())
+	for _, t := range types.All {
+		entry.AllOf = append(entry.AllOf, typeSchema(t))
 	}
 	return s.encodeDocument(ClusterFileName)
 }
@@ -82,10 +84,10 @@ func (s *jsonSchema) encodeDocument(file string) []byte {
 	return text.Bytes()
 }
 
-// schema returns a rule that rejects the keys of other types in an entry of this type.
-func (t destinationType) schema() *jsonSchema {
+// typeSchema returns a rule that rejects the keys of other types in an entry of type t.
+func typeSchema(t *publisher.Type) *jsonSchema {
 	var e DestinationEntry
-	ownKeys := append(e.commonKeys(), t.keys(&e)...)
+	ownKeys := append(e.commonKeys(), e.typeKeys(t)...)
 	var foreignKeys []string
 	for _, k := range destinationTable(&e) {
 		if _, isOwn := findKey(ownKeys, k.name); !isOwn {
@@ -93,12 +95,12 @@ func (t destinationType) schema() *jsonSchema {
 		}
 	}
 
-	isType := &jsonSchema{Properties: map[string]*jsonSchema{"Type": {Pattern: inAnyCase(t.name)}}}
-	if t.name != TypeLAM { // TypeLAM is the default, so Type may be omitted
+	isType := &jsonSchema{Properties: map[string]*jsonSchema{"Type": {Pattern: inAnyCase(t.Name)}}}
+	if t.Name != TypeLAM { // TypeLAM is the default, so Type may be omitted
 		isType.Required = []string{"Type"}
 		isType.Properties["Type"].Type = []string{"string"}
 	}
-	absent := &jsonSchema{Type: []string{"null"}, Description: "does not belong to the Type " + t.name}
+	absent := &jsonSchema{Type: []string{"null"}, Description: "does not belong to the Type " + t.Name}
 	return &jsonSchema{
 		If:   isType,
 		Then: &jsonSchema{PatternProperties: map[string]*jsonSchema{"^(" + strings.Join(foreignKeys, "|") + ")$": absent}},

@@ -163,7 +163,6 @@ func TestFieldsAreNamedAsTheKeys(t *testing.T) {
 	check(new(Cluster).table(), Cluster{}, "Text", "Warnings")
 	check(scomTable(new(ScomServer)), ScomServer{}, "Name")
 	check(moogTable(new(MoogServer)), MoogServer{}, "Address", "Proxy", "Name")
-	check(destinationTable(new(DestinationEntry)), DestinationEntry{})
 }
 
 func TestAFileWithNothingButTheNeedfulHasTheDefaults(t *testing.T) {

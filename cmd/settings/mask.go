@@ -138,7 +138,7 @@ func hideSecret(key string, v *hujson.Value) {
 // withoutSecrets hides secrets in a value that is not meant to hold any.
 func withoutSecrets(s string, hideAccounts func(string) string) string {
 	if strings.HasPrefix(s, "plain:") {
-		return "plain:" + hiddenMarker
+		return "plain:" + redact.Hidden
 	}
 	return hideAccounts(s)
 }
@@ -147,7 +147,7 @@ func withoutSecrets(s string, hideAccounts func(string) string) string {
 func maskedReference(key, s string) string {
 	reference := strings.TrimLeftFunc(s, isInvisible) // as ParseSecret reads it
 	if sealed, ok := strings.CutPrefix(reference, "sealed:"); ok && checkSealed(trimmed(sealed)) != nil {
-		return hiddenMarker // somebody may have written the password itself after sealed:
+		return redact.Hidden // somebody may have written the password itself after sealed:
 	}
 	for _, scheme := range []string{"env:", "file:", "sealed:"} {
 		if strings.HasPrefix(reference, scheme) {
@@ -158,12 +158,12 @@ func maskedReference(key, s string) string {
 	case s == "":
 		return s
 	case strings.HasPrefix(reference, "plain:"):
-		return "plain:" + hiddenMarker
+		return "plain:" + redact.Hidden
 	case key != "ProxyUrl" || linkProblem(s) != "":
-		return hiddenMarker
+		return redact.Hidden
 		// linkProblem reads user:123/password@host as a port and a path, but parseProxy does not.
 	case strings.Contains(s, "@"):
-		return "plain:" + hiddenMarker
+		return "plain:" + redact.Hidden
 	}
 	return s // a proxy without a password
 }
@@ -198,7 +198,7 @@ func maskComment(extra hujson.Extra) hujson.Extra {
 		})
 	})
 	extra = []byte(redact.URLPasswords(string(extra)))
-	return plainInComment.ReplaceAll(extra, []byte("${1}plain:"+hiddenMarker))
+	return plainInComment.ReplaceAll(extra, []byte("${1}plain:"+redact.Hidden))
 }
 
 // secretKeys returns the names of the keys, in both files, that hold secrets.

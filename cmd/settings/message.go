@@ -4,22 +4,16 @@ import (
 	"maps"
 
 	"scomconnector/poller/alert"
+	"scomconnector/publisher"
 )
-
-// Message is a preview of the message that a destination gets for one event. Exactly one of its
-// fields is set.
-type Message struct {
-	JSON []byte // without the list or envelope around it
-	Chat string // the text that people read in a chat
-}
 
 // MessageOf returns a preview of the message for an event. It reads none of the destination's
 // secrets, so the result cannot contain any.
-func (d Destination) MessageOf(e alert.Event) Message {
-	if message := typeNamed(d.Type).message; message != nil {
-		return message(e)
+func (d Destination) MessageOf(e alert.Event) publisher.Message {
+	if preview := typeNamed(d.Type).Preview; preview != nil {
+		return preview(e)
 	}
-	return Message{JSON: e.Body}
+	return publisher.Message{JSON: e.Body}
 }
 
 // HasNewMessages reports whether d is new, or has another Type or Mapping than in the settings in

@@ -1,12 +1,16 @@
 package settings
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"maps"
 	"net/url"
 	"slices"
 	"strings"
+
+	"scomconnector/poller/kit/lists"
+	"scomconnector/publisher"
 )
 
 // Move is a destination that keeps its cursor and its list of sent alerts, although it may now
@@ -34,83 +38,123 @@ func (o Origins) Moves(next *Cluster) (all []Move) {
 // it has a secret address, pages nobody, and gets only the changes that people read.
 func (d Destination) DropsDuplicates() bool {
 	lifeCycle := d.LifeCycle()
-	isChatWebhook := lifeCycle.PeopleReadEnds && !lifeCycle.IsPager && !d.entry.UrlSecret.IsZero()
+	isChatWebhook := lifeCycle.PeopleReadEnds && !lifeCycle.IsPager && d.entry.value(publisher.URLSecret).isSet()
 	return !lifeCycle.IsChat() && !isChatWebhook && !lifeCycle.CreateOnly
 }
 
 // IgnoresRepeatedAlarms reports whether an alarm may be sent again without waking anybody anew. A
 // paging webhook must have shown that it drops duplicates, by a CloseUrl or by reminders.
 func (d Destination) IgnoresRepeatedAlarms() bool {
-	pagesEachEvent := d.Type == TypeWebhook && d.entry.Pages && d.entry.CloseUrl == "" && d.entry.RemindMinutes == 0
+	pagesEachEvent := d.LifeCycle().IsPager && d.LifeCycle().PeopleReadEnds && d.entry.RemindMinutes == 0
 	return d.DropsDuplicates() && !pagesEachEvent
 }
 
 // SameReceiver reports whether the alerts that were sent to one destination are open at the other,
 // because both have the same type and address, and the same keys that select a receiver there, such
 // as RoutingKey. User names are not compared. Two destinations with LAMs are the same if they share
-// a LAM.
+// a LAM. A webhook is also the same as an entry of another type that posts to its address.
 func (d Destination) SameReceiver(other Destination) bool {
-	return overlap(d.receivers(), other.receivers()) &&
-		slices.EqualFunc(d.accountKeys(), other.accountKeys(), Secret.sameAs)
+	asWebhook := d.Type == TypeWebhook || other.Type == TypeWebhook
+	return overlap(d.receivers(asWebhook), other.receivers(asWebhook)) &&
+		slices.EqualFunc(d.accountKeys(), other.accountKeys(), accountKey.sameAs)
 }
 
 // ReceiverChecksums returns a checksum of all that SameReceiver compares, for each of the first
 // endpoints, with spaces between them. It covers the present values of the secrets, and is "" if one
 // is unreadable. A checksum is too short to reveal a secret. It is stored, so a change of its inputs
 // would resend the open alerts at an upgrade.
-func (d Destination) ReceiverChecksums() string {
+func (d Destination) ReceiverChecksums() string { return d.receiverChecksums(false) }
+
+// WebhookChecksum returns the ReceiverChecksums of a webhook that has the same receiver.
+func (d Destination) WebhookChecksum() string { return d.receiverChecksums(true) }
+
+func (d Destination) receiverChecksums(asWebhook bool) string {
 	const maxEndpoints = 5 // a stored flag has no room for more
 	var keys, sums []string
-	for _, secret := range d.accountKeys() {
-		key, err := secret.Resolve()
+	for _, key := range d.accountKeys() {
+		text, err := key.resolve()
 		if err != nil {
 			return ""
 		}
-		keys = append(keys, trimmed(key))
+		keys = append(keys, text)
 	}
-	for _, receiver := range d.receivers() {
+	for _, receiver := range d.receivers(asWebhook) {
 		sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", strings.ToLower(receiver), keys))
 		sums = append(sums, fmt.Sprintf("%x", sum[:4]))
 	}
 	return strings.Join(sums[:min(len(sums), maxEndpoints)], " ")
 }
 
-// accountKeys returns the secrets that select a receiver at the address. Other secrets only
-// authenticate.
-func (d Destination) accountKeys() []Secret {
+// receivers returns a text for each endpoint that identifies its receiver. The text includes a port
+// other than 80 or 443, because one machine may run a test instance next to the real one. With
+// asWebhook, it is the text of a webhook that posts to the same address.
+func (d Destination) receivers(asWebhook bool) (all []string) {
+	t := typeNamed(d.Type)
+	defaultPath := t.DefaultPath
+	if asWebhook && d.entry != nil {
+		t = typeNamed(TypeWebhook)
+	}
+	for _, m := range d.Endpoints {
+		u, err := url.Parse(m.Address)
+		if err != nil {
+			continue
+		}
+		receiver := t.Name + " " + strings.TrimSuffix(strings.TrimSuffix(u.Host, ":80"), ":443")
+		if t.PathSelectsAccount {
+			all = append(all, receiver+cmp.Or(strings.TrimSuffix(u.Path, "/"), defaultPath)+"?"+u.RawQuery)
+			continue
+		}
+		receiver += " "
+		for _, k := range t.Keys {
+			if k.SelectsAccount {
+				receiver += d.entry.value(k).text
+			}
+		}
+		all = append(all, receiver)
+	}
+	return all
+}
+
+// accountKey is a secret that selects a receiver at the address. Other secrets only authenticate.
+type accountKey struct {
+	key    publisher.Key
+	secret Secret
+}
+
+// accountKeys begins with UrlSecret and RoutingKey even if the type lacks them, as stored checksums
+// do.
+func (d Destination) accountKeys() (all []accountKey) {
 	if d.entry == nil {
 		return nil
 	}
-	keys := []Secret{d.entry.UrlSecret, d.entry.RoutingKey}
-	if d.Type == TypeApex {
-		keys = append(keys, d.entry.ApiKey)
+	keys := lists.Filter(typeNamed(d.Type).Keys, func(k publisher.Key) bool {
+		return k.SelectsAccount && k.Form == publisher.FormToken
+	})
+	for _, k := range append([]publisher.Key{publisher.URLSecret, publisher.RoutingKey}, keys...) {
+		all = append(all, accountKey{key: k, secret: d.entry.value(k).secret})
 	}
-	// At a pager such as Jira, a header selects the team. If it is only a new token, the pager
-	// recognises its open alerts by the key with which it closes them.
-	if d.entry.Pages && d.entry.closeURL() != nil {
-		for _, name := range slices.Sorted(maps.Keys(d.entry.Headers)) {
-			keys = append(keys, d.entry.Headers[name])
-		}
-	}
-	return keys
-}
-
-// receivers returns a text for each endpoint that identifies its receiver. The text includes a port
-// other than 80 or 443, because one machine may run a test instance next to the real one. For a
-// webhook or LAM it includes the path and the query, because one host usually serves many of them.
-func (d Destination) receivers() (all []string) {
-	for _, m := range d.Endpoints {
-		if u, err := url.Parse(m.Address); err == nil {
-			receiver := d.Type + " " + strings.TrimSuffix(strings.TrimSuffix(u.Host, ":80"), ":443")
-			if d.Type == TypeWebhook || d.Type == TypeLAM {
-				receiver += strings.TrimSuffix(u.Path, "/") + "?" + u.RawQuery
-			} else {
-				receiver += " " + d.entry.RuleId
-			}
-			all = append(all, receiver)
+	if d.traits().HeadersSelectAccount {
+		headers := d.entry.value(publisher.Headers).secrets
+		for _, name := range slices.Sorted(maps.Keys(headers)) {
+			all = append(all, accountKey{key: publisher.Headers, secret: headers[name]})
 		}
 	}
 	return all
+}
+
+func (k accountKey) resolve() (string, error) {
+	text, err := resolveAs(k.key, k.secret)
+	return trimmed(text), err
+}
+
+// sameAs reports whether two keys are equal, although only one may be saved with its Scheme.
+func (k accountKey) sameAs(other accountKey) bool {
+	a, errA := k.resolve()
+	b, errB := other.resolve()
+	if errA != nil || errB != nil {
+		return k.secret.sameAs(other.secret)
+	}
+	return a == b
 }
 
 // sameAs reports whether two secrets are equal. It compares their values if this process can read

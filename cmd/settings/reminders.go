@@ -10,8 +10,6 @@ import (
 // RemindKey is the key that sets the interval of reminders, or turns them off with 0.
 const RemindKey = "RemindMinutes"
 
-// remindKey specifies RemindMinutes. It is for the types that silently accept a second event for an
-// open alert, and for chats, which are reminded only when a SCOM rule fires again.
 func (e *DestinationEntry) remindKey() key {
 	return durationKey(RemindKey, &e.RemindMinutes, time.Minute, 0, 24*time.Hour)
 }

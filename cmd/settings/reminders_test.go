@@ -7,8 +7,8 @@ import (
 
 func TestRemindersAreOnUnlessTheyAreTurnedOff(t *testing.T) {
 	byType := map[string]time.Duration{
-		TypePagerDuty: time.Hour, TypeSlack: time.Hour, TypeTeams: time.Hour,
-		TypeServiceNow: 24 * time.Hour, TypeApex: 24 * time.Hour,
+		"pagerduty": time.Hour, "slack": time.Hour, "teams": time.Hour,
+		"servicenow": 24 * time.Hour, "apex-aiops": 24 * time.Hour,
 	}
 	for typ, want := range byType {
 		entry, err := AddDestination([]byte(goodCluster), typ, "new")

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"scomconnector/poller/kit/certfile"
+	"scomconnector/poller/kit/redact"
 )
 
 // Secret is a reference to a password or token. It never prints the secret itself, whether with %v,
@@ -67,7 +68,7 @@ func ParseSecret(text, dir string) (Secret, error) {
 	if rest == "" {
 		return Secret{}, errEmptySecret
 	}
-	if scheme == "plain" && rest == hiddenMarker {
+	if scheme == "plain" && rest == redact.Hidden {
 		return Secret{}, errMaskedSecret
 	}
 
@@ -202,16 +203,13 @@ func (s Secret) String() string {
 		return ""
 	}
 	if s.ref.scheme == "plain" {
-		return "plain:" + hiddenMarker
+		return "plain:" + redact.Hidden
 	}
 	if s.ref.scheme == schemeAddress {
 		return s.ref.value
 	}
 	return s.ref.scheme + ":" + s.ref.value
 }
-
-// hiddenMarker is displayed in place of a secret.
-const hiddenMarker = "(hidden)"
 
 // GoString returns the same as String, so that %#v reveals no more than %v.
 func (s Secret) GoString() string { return s.String() }

@@ -66,7 +66,7 @@ func secretFieldsIn(root *hujson.Value) []SecretField {
 	}
 	add(SecretField{}, new(Cluster).table())
 	for i, e := range c.Destinations {
-		add(SecretField{list: "Destinations", index: i, Entry: e.Name}, typeNamed(e.Type).keys(new(DestinationEntry)))
+		add(SecretField{list: "Destinations", index: i, Entry: e.Name}, new(DestinationEntry).typeKeys(typeNamed(e.Type)))
 	}
 	return all
 }

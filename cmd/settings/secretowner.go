@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"scomconnector/poller/kit/lists"
+	"scomconnector/publisher"
 )
 
 // secretOwner describes the account that a secret belongs to, and the servers that receive it.
@@ -85,14 +86,17 @@ func (e *DestinationEntry) ownerOf(key string) secretOwner {
 	switch key {
 	case "ProxyUrl":
 		owner = proxySecretOwner(e.ProxyUrl, e.Url)
-	case "RoutingKey":
+	case publisher.RoutingKey.Name:
 		owner = serverSecretOwner(e.ProxyUrl, e.Url)
-	case "Password":
-		owner = owner.withAccount(e.Username, hostOf(e.Url))
-	case "ClientSecret": // the logon server gets the secret, and the other servers get its token
-		owner.addresses = append(owner.addresses, e.TokenUrl, e.Authority, e.TenantId)
-		owner.servers = append(owner.servers, e.TokenUrl, e.Authority)
-		owner = owner.withAccount(e.ClientId, e.Authority+" "+cmp.Or(e.TenantId, e.TokenUrl, hostOf(e.Url)))
+	case publisher.Password.Name:
+		owner = owner.withAccount(e.value(publisher.Username).text, hostOf(e.Url))
+	case publisher.ClientSecret.Name: // the logon server gets the secret, and the other servers get its token
+		tokenURL := e.value(publisher.TokenURL).text
+		authority := e.value(publisher.Authority).text
+		tenant := e.value(publisher.TenantID).text
+		owner.addresses = append(owner.addresses, tokenURL, authority, tenant)
+		owner.servers = append(owner.servers, tokenURL, authority)
+		owner = owner.withAccount(e.value(publisher.ClientID).text, authority+" "+cmp.Or(tenant, tokenURL, hostOf(e.Url)))
 	}
 	owner.names = []string{e.Name, e.PreviousName}
 	return owner

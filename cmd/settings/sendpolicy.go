@@ -10,10 +10,9 @@ import (
 	"scomconnector/poller/decide"
 )
 
-// SendPolicy controls when a destination is sent the alerts that it selects. In a destinationType
-// it holds the type's defaults, where an empty value defers to the shared key.
+// SendPolicy controls when a destination is sent the alerts that it selects.
 type SendPolicy struct {
-	Changes              string // "all", "state", "open-close"
+	Changes              decide.Changes
 	FirstStart           string // "open", "now"
 	SendRepeatCounts     bool
 	MaxRequestsPerMinute int           // 0: no limit
@@ -38,7 +37,7 @@ const (
 
 func (e *DestinationEntry) sendingKeys() []key {
 	return []key{
-		choiceKey("Changes", &e.Changes, "all", "state", "open-close"),
+		choiceKey("Changes", &e.Changes, decide.ChangesAll, decide.ChangesState, decide.ChangesOpenClose),
 		choiceKey("FirstStart", &e.FirstStart, "open", "now"),
 		boolKey("SendRepeatCounts", &e.SendRepeatCounts),
 		intKey("MaxRequestsPerMinute", &e.MaxRequestsPerMinute, 0, maxRequestRate),
@@ -57,23 +56,9 @@ func (e *DestinationEntry) checkSending(r *reader, path string) {
 	}
 }
 
-// sendingDefaults returns the defaults of the entry's type, and those that follow from a webhook's keys.
-func (e *DestinationEntry) sendingDefaults() SendPolicy {
-	defaults := typeNamed(e.Type).sending
-	if e.Pages {
-		defaults.FirstStart = "now"
-	}
-	// At a pager, an acknowledgement by a script must not keep an alert from paging. With CloseUrl
-	// none, each change would create another alert.
-	if e.Pages || e.CloseUrl == closeURLNone {
-		defaults.Changes = "open-close"
-	}
-	return defaults
-}
-
 // changes returns the value of Changes that applies to the entry.
-func (e *DestinationEntry) changes() string {
-	return cmp.Or(e.Changes, e.sendingDefaults().Changes, "all")
+func (e *DestinationEntry) changes() decide.Changes {
+	return cmp.Or(e.Changes, e.traits(StreamAlerts).Changes, decide.ChangesAll)
 }
 
 // SendPolicy returns the policy for d. The keys of its entry take precedence over the defaults of
@@ -84,12 +69,16 @@ func (c *Cluster) SendPolicy(d Destination) SendPolicy {
 		e = c.Destinations[i]
 	}
 
-	policy := e.sendingDefaults()
-	policy.Changes = e.changes()
-	policy.FirstStart = cmp.Or(e.FirstStart, policy.FirstStart, c.FirstStart)
-	policy.SendRepeatCounts = c.SendRepeatCounts
-	policy.HoldSeconds = e.HoldSeconds
-	policy.SendSkipped = e.FirstStart == "open"
+	defaults := e.traits(StreamAlerts)
+	policy := SendPolicy{
+		Changes:              e.changes(),
+		FirstStart:           cmp.Or(e.FirstStart, defaults.FirstStart, c.FirstStart),
+		SendRepeatCounts:     c.SendRepeatCounts,
+		MaxRequestsPerMinute: defaults.MaxRequestsPerMinute,
+		HoldSeconds:          e.HoldSeconds,
+		SendSkipped:          e.FirstStart == "open",
+		Remind:               defaults.Remind,
+	}
 	if e.setsRemind {
 		policy.Remind = e.RemindMinutes
 	}
@@ -105,15 +94,14 @@ func (c *Cluster) SendPolicy(d Destination) SendPolicy {
 
 // LifeCycle returns how the destination treats an alert from its opening to its end. The type's
 // life cycle does not apply to SCOM's events.
-func (d Destination) LifeCycle() (cycle decide.LifeCycle) {
-	if d.Stream != StreamEvents {
-		cycle = typeNamed(d.Type).lifeCycle
+func (d Destination) LifeCycle() decide.LifeCycle {
+	traits := d.traits()
+	cycle := traits.LifeCycle
+	cycle.NoTestEvents = cycle.NoTestEvents || traits.Shape.ForPeople
+	if d.Stream == StreamEvents {
+		return decide.LifeCycle{NoTestEvents: cycle.NoTestEvents}
 	}
-	cycle.NoTestEvents = d.Shape().ForPeople
 	cycle.PeopleReadEnds = cycle.PeopleReadEnds && d.entry.changes() != "all"
-	if d.Type == TypeWebhook {
-		return d.entry.webhookLifeCycle(cycle, d.Stream)
-	}
 	return cycle
 }
 
@@ -151,14 +139,14 @@ func (c *Cluster) WithPagingDefaults(text []byte) (explicit []byte, added map[st
 			ensureMember(entries[i], key).Value = value
 			added[e.Name] = append(added[e.Name], key)
 		}
-		if e.Changes == "" && e.isPager() && e.CloseUrl != closeURLNone {
-			add("Changes", hujson.String(e.changes()))
+		if e.Changes == "" && e.isPager() && !e.traits(StreamAlerts).Closes.NoCloses {
+			add("Changes", hujson.String(string(e.changes())))
 		}
-		if interval := e.sendingDefaults().Remind; interval > 0 && !e.setsRemind {
+		if interval := e.traits(StreamAlerts).Remind; interval > 0 && !e.setsRemind {
 			add(RemindKey, hujson.Int(int64(interval/time.Minute)))
 		}
 	}
 	return root.Pack(), added
 }
 
-func (e *DestinationEntry) isPager() bool { return e.Pages || typeNamed(e.Type).lifeCycle.IsPager }
+func (e *DestinationEntry) isPager() bool { return e.traits(StreamAlerts).LifeCycle.IsPager }

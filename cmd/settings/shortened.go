@@ -5,6 +5,8 @@ import (
 	"regexp"
 
 	"github.com/tailscale/hujson"
+
+	"scomconnector/poller/kit/redact"
 )
 
 // shortenedHeader is the first line of a text that Shortened has reduced.
@@ -31,7 +33,7 @@ func Shortened(text []byte) []byte {
 	changeExtras(&root, withoutComments)
 	for v := range root.All() {
 		if inlineSecret(v) != "" {
-			v.Value = hujson.String("plain:" + hiddenMarker)
+			v.Value = hujson.String("plain:" + redact.Hidden)
 		}
 	}
 	if short := root.Pack(); !bytes.Equal(short, text) {

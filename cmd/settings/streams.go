@@ -150,8 +150,6 @@ func (e *DestinationEntry) checkStreams(r *reader, path string, eventsPolled boo
 		r.addFault(key, `["alerts"]`, "without alerts nothing would be sent")
 	case wantsEvents && !eventsPolled:
 		r.warn(key, "names events, which are not read, since IsActiveEventPolling is false: only alerts are sent")
-	case wantsEvents && e.Type == TypeAzure && e.EventStream == "" && !r.hasFault(path+".EventStream"):
-		r.addFault(path+".EventStream", "a name such as Custom-ScomEvents", "is missing: events have a table of their own")
 	case eventsPolled && e.Type == TypeLAM && !r.isSet(key):
 		r.warn(path+".Groups", "keeps events from this destination, unless Streams names them")
 	case eventsPolled && !wantsEvents:

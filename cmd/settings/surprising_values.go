@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"scomconnector/publisher"
 )
 
 // This file warns of values that are accepted, but do not have the effect that people may expect.
@@ -44,7 +46,7 @@ func (c *Cluster) warnOfSurprisingValues(r *reader) {
 		}
 	}
 	for i, e := range c.Destinations {
-		if InQuotes(e.Username) {
+		if InQuotes(e.value(publisher.Username).text) {
 			r.warn(fmt.Sprintf("Destinations[%d].Username", i), sentWithQuotes)
 		}
 	}

@@ -10,13 +10,6 @@ import (
 	"scomconnector/publisher"
 )
 
-// syncBackType holds the functions that a destination type needs to support SyncBack.
-type syncBackType struct {
-	apiURL func(url string) string // derives the default ApiUrl from Url
-	// reader creates the client and the source for reading the API, with all secrets resolved.
-	reader func(e *DestinationEntry) (publisher.Kind, syncback.Source, error)
-}
-
 // SyncBackConfig configures how a destination is queried for the actions that people have taken
 // there.
 type SyncBackConfig struct {
@@ -44,7 +37,7 @@ func (c *Cluster) SyncBackConfig(d Destination) (cfg SyncBackConfig, err error) 
 	typ := typeNamed(d.Type)
 	cfg.Config = syncback.Config{
 		Destination: d.Name,
-		Product:     typ.product,
+		Product:     typ.Product,
 		Server:      entry.apiURL(),
 		SendsFields: entry.Changes == "all",
 	}
@@ -57,17 +50,18 @@ func (c *Cluster) SyncBackConfig(d Destination) (cfg SyncBackConfig, err error) 
 		return cfg, err
 	}
 	cfg.API.Endpoints[0].URL = entry.apiURL()
-	cfg.API.Kind, cfg.Source, err = typ.syncBack.reader(entry)
+	resolved, err := entry.resolved(d.Stream, true)
+	cfg.API.Kind, cfg.Source = typ.SyncBack.Open(resolved)
 	return cfg, err
 }
 
 // apiURL returns the address that SyncBack reads, or "" if the entry has no SyncBack.
 func (e *DestinationEntry) apiURL() string {
-	t := typeNamed(e.Type).syncBack
+	t := typeNamed(e.Type).SyncBack
 	if t == nil || len(e.SyncBack) == 0 {
 		return ""
 	}
-	return cmp.Or(e.ApiUrl, t.apiURL(e.Url))
+	return cmp.Or(e.ApiUrl, t.APIURL(urlOrigin(e.Url)))
 }
 
 func (e *DestinationEntry) syncBackKeys() []key {
@@ -95,10 +89,10 @@ func (c *Cluster) checkSyncBack(r *reader, path string, e *DestinationEntry) {
 	if !slices.Contains(e.Streams, StreamAlerts) {
 		r.addFault(path+".SyncBack", "", "needs alerts in Streams")
 	}
-	if strings.HasPrefix(e.ApiUrl, "http://") && !isLoopbackLink(e.ApiUrl) {
+	if publisher.IsUnencrypted(e.ApiUrl) {
 		r.warn(path+".ApiUrl", "is not encrypted: others on the network can read the credentials, and close alerts")
 	}
 }
 
 // OffersSyncBack reports whether the entry could have SyncBack, and does not set it.
-func (n *EntryBuilder) OffersSyncBack() bool { return n.typ.syncBack != nil && !n.Has("SyncBack") }
+func (n *EntryBuilder) OffersSyncBack() bool { return n.typ.SyncBack != nil && !n.Has("SyncBack") }

@@ -15,11 +15,11 @@ import (
 // WithDummySecrets replaces each hidden secret with a made-up secret, so that the rest of the text
 // can be checked. Line numbers stay the same.
 func WithDummySecrets(text []byte) []byte {
-	return bytes.ReplaceAll(text, []byte("plain:"+hiddenMarker), []byte("plain:hidden"))
+	return bytes.ReplaceAll(text, []byte("plain:"+redact.Hidden), []byte("plain:hidden"))
 }
 
 // HasMaskedText reports whether anything is masked, even in an expression or a comment.
-func HasMaskedText(text []byte) bool { return bytes.Contains(text, []byte(hiddenMarker)) }
+func HasMaskedText(text []byte) bool { return bytes.Contains(text, []byte(redact.Hidden)) }
 
 // HasMasks reports whether a secret or a path is hidden in the text. Comments do not count.
 func HasMasks(text []byte) bool {
@@ -37,7 +37,7 @@ func HasMasks(text []byte) bool {
 
 // errMaskedSecret rejects "(hidden)", which would otherwise be tried as a password until the
 // account is locked.
-var errMaskedSecret = errors.New(hiddenMarker +
+var errMaskedSecret = errors.New(redact.Hidden +
 	" is shown instead of a secret: write where the secret is kept, or plain: and the secret itself. " +
 	"It is kept only for the same addresses, proxy and account. Or seal it first, as in scomconnector secret set AuthTokenCode " +
 	"or secret set Destinations[NAME].ApiKey, and begin the change again with the operator token")
@@ -116,7 +116,7 @@ func applySealedSecrets(text, from []byte) ([]byte, bool) {
 	return exact, bytes.Equal(bytes.TrimSpace(text), bytes.TrimSpace(Masked(exact)))
 }
 
-func isMasked(v *hujson.Value) bool { return inlineSecret(v) == "plain:"+hiddenMarker }
+func isMasked(v *hujson.Value) bool { return inlineSecret(v) == "plain:"+redact.Hidden }
 
 func hasHiddenPath(v *hujson.Value) bool {
 	text, isLiteral := v.Value.(hujson.Literal)

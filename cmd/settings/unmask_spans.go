@@ -57,7 +57,7 @@ func restoreTextSpans(root, from *hujson.Value, shortened bool) {
 	i := -1
 	textSpan{}.walk(root, func(p textSpan) string {
 		i++
-		if !strings.Contains(p.masked, hiddenMarker) {
+		if !strings.Contains(p.masked, redact.Hidden) {
 			return p.text
 		}
 		return p.original(oldSpans, newSpans[:i], newSpans[i+1:])
@@ -69,7 +69,7 @@ func restoreTextSpans(root, from *hujson.Value, shortened bool) {
 // by their order. If that fails, p stays masked.
 func (p textSpan) original(oldSpans, before, after []textSpan) string {
 	alike := func(o textSpan) bool {
-		shortened := p.masked == "plain:"+hiddenMarker && strings.HasPrefix(trimmed(o.masked), "sealed:")
+		shortened := p.masked == "plain:"+redact.Hidden && strings.HasPrefix(trimmed(o.masked), "sealed:")
 		sameText := o.masked == p.masked || shortened
 		return o.key == p.key && sameText
 	}

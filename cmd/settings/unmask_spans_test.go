@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"scomconnector/cluster/state"
+	"scomconnector/poller/kit/redact"
 )
 
 func TestHiddenTextsStayWithTheirDestination(t *testing.T) {
@@ -60,7 +61,7 @@ func TestARepairOutdatesTheNodesFile(t *testing.T) {
 	damaged := []byte(`{"Filter": "name == 'ssh://(hidden)@h'"}`)
 	n := &Node{Dir: t.TempDir()}
 	for _, account := range []string{"svc", "svc:pw"} {
-		a := Active{Text: []byte(strings.Replace(string(damaged), hiddenMarker, account, 1)), FileDigests: FileDigests{Digest(damaged), Digest(damaged)}}
+		a := Active{Text: []byte(strings.Replace(string(damaged), redact.Hidden, account, 1)), FileDigests: FileDigests{Digest(damaged), Digest(damaged)}}
 		if err := os.WriteFile(a.FilePath(n), damaged, 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -3,6 +3,8 @@ package settings
 import (
 	"strings"
 	"testing"
+
+	"scomconnector/poller/kit/redact"
 )
 
 const inUse = `{ // ours
@@ -52,7 +54,7 @@ func TestUnmaskedDoesNotGuess(t *testing.T) {
 		t.Errorf("got %s, want it as it was", got)
 	}
 	same := strings.ReplaceAll(twins, "two", "one")
-	if got := string(Unmasked([]byte(text), []byte(same))); strings.Contains(got, hiddenMarker) {
+	if got := string(Unmasked([]byte(text), []byte(same))); strings.Contains(got, redact.Hidden) {
 		t.Errorf("got %s, want the password that both have", got)
 	}
 }
@@ -93,7 +95,7 @@ func FuzzUnmasked(f *testing.F) {
 	f.Add(`{"AuthTokenCode": "plain:(hidden)", "ScomServers": [{"Password": null}, 1, []]}`)
 	f.Fuzz(func(t *testing.T, text string) {
 		out := Unmasked([]byte(text), []byte(inUse))
-		if strings.Contains(text, hiddenMarker) {
+		if strings.Contains(text, redact.Hidden) {
 			return // secrets may have come in
 		}
 		if string(out) != text && string(out) != inUse {

@@ -1,6 +1,5 @@
-// Package alertmanager fires and resolves alerts in Prometheus' Alertmanager. cmd/settings uses its
-// Kind, Shape and LifeCycle for a destination of this type. Start with alertmanager.go. firing.go
-// then adds the times and resolves outdated label sets.
+// Package alertmanager fires and resolves alerts in Prometheus' Alertmanager. Start with
+// alertmanager.go. firing.go then adds the times and resolves outdated label sets.
 package alertmanager
 
 import (

@@ -1,5 +1,4 @@
 // Package apex sends alerts to Moogsoft's cloud product, APEX AIOps Incident Management.
-// cmd/settings uses its Kind and Shape for a destination of this type.
 package apex
 
 import (
@@ -7,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"strconv"
+	"time"
 
 	"scomconnector/poller/alert"
 	"scomconnector/publisher"
@@ -18,6 +18,22 @@ const (
 	CauseKey        alert.Cause = "APEX: key"   // the API key is unknown
 	CausePermission alert.Cause = "APEX: right" // the key may not send events, or the address is wrong
 )
+
+var apiKey = publisher.Key{
+	Name: publisher.APIKey.Name, Form: publisher.FormToken, Label: "API key", Required: true, SelectsAccount: true,
+}
+
+// Type declares one tenant of APEX AIOps.
+var Type = publisher.Type{
+	Name:       "apex-aiops",
+	Product:    "APEX AIOps",
+	Traits:     publisher.Traits{Paging: publisher.PagesByRules, Shape: Shape, Remind: 24 * time.Hour},
+	URLLabel:   "endpoint URL",
+	Keys:       []publisher.Key{apiKey},
+	Reminds:    true,
+	Open:       func(e publisher.Entry) publisher.Kind { return Kind{Key: e.Text(apiKey)} },
+	IsMoogsoft: true,
+}
 
 // Kind is the publisher.Kind for one tenant of APEX AIOps.
 type Kind struct {

@@ -32,9 +32,6 @@ type Config struct {
 	IdentityTransport http.RoundTripper
 }
 
-// New returns c as a publisher.Kind.
-func New(c Config) publisher.Kind { return c }
-
 // RequestFormat implements publisher.Kind.
 func (c Config) RequestFormat() publisher.RequestFormat {
 	return publisher.RequestFormat{Head: "[", Tail: "]", MaxBytes: maxBodyBytes, AcceptsEmpty: true}

@@ -59,7 +59,7 @@ func workspace(t *testing.T, o publishertest.AzureOptions) (*publishertest.Azure
 	}
 	return a, publisher.Config{
 		Name: "azure", ProbeInterval: time.Hour, Endpoints: []publisher.EndpointConfig{{Name: "azure", URL: a.URL(), PublicKeyFile: file}},
-		Kind: azure.New(settings(a)),
+		Kind: settings(a),
 	}
 }
 
@@ -143,7 +143,7 @@ func TestTheLogOnTakesACertificate(t *testing.T) {
 	a, cfg := workspace(t, publishertest.AzureOptions{Key: &key.PublicKey})
 	s := settings(a)
 	s.ClientSecret, s.ClientCertFile = "", file
-	cfg.Kind = azure.New(s)
+	cfg.Kind = s
 	wantAll(t, open(t, cfg).Publish(t.Context(), rows(2, 10), alert.PublishOptions{}), alert.EventAccepted)
 
 	a.RevokeTokens()
@@ -163,7 +163,7 @@ func TestAManagedIdentityIsAskedWithinTheProcess(t *testing.T) {
 		asked++
 		return a.IdentityTransport().RoundTrip(r)
 	})
-	cfg.Kind = azure.New(s)
+	cfg.Kind = s
 	d := open(t, cfg)
 	if asked != 0 {
 		t.Error("it was asked before there was anything to send")
@@ -216,7 +216,7 @@ func TestWhatIsWrongWithAzureIsSaid(t *testing.T) {
 			if c.change != nil {
 				s := settings(a)
 				c.change(&s)
-				cfg.Kind = azure.New(s)
+				cfg.Kind = s
 			}
 			got := open(t, cfg).Publish(t.Context(), rows(3, 10), alert.PublishOptions{})
 			wantAll(t, got, alert.EventPending)
@@ -313,7 +313,7 @@ func TestSettingsThatCannotWorkAreRefused(t *testing.T) {
 	} {
 		s := settings(a)
 		change(&s)
-		cfg.Kind = azure.New(s)
+		cfg.Kind = s
 		if _, err := publisher.New(cfg, hclog.NewNullLogger(), publisher.NewMetrics(prometheus.NewRegistry())); err == nil || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got %v", want, err)
 		}

@@ -1,6 +1,6 @@
-// Package chat posts alerts as messages to a channel in Slack or Microsoft Teams. cmd/settings uses
-// its Kinds, Shape and LifeCycle, and cmd/daemon/delivery previews a message with PlainText. Start
-// with chat.go.
+// Package chat has what the types of destination for chats share: their settings, their events, and
+// the combining of several alerts into one message. A chat's own package supplies the layout. Start
+// with type.go and chat.go.
 package chat
 
 import (

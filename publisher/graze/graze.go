@@ -97,7 +97,7 @@ func New(cfg Config, destination publisher.Config) (*Client, error) {
 		}
 	}
 
-	tlsConfig, err := publisher.TLSConfig(publisher.Config{Endpoints: []publisher.EndpointConfig{endpoint}})
+	tlsConfig, err := publisher.TLSConfig(publisher.Config{Kind: destination.Kind, Endpoints: []publisher.EndpointConfig{endpoint}})
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"scomconnector/publisher"
+	"scomconnector/publisher/moogsoft"
 	"scomconnector/publisher/publishertest"
 )
 
@@ -37,7 +38,7 @@ func clientOf(t *testing.T, address string, cfg Config, lam publisher.EndpointCo
 	if cfg.User == "" {
 		cfg.User, cfg.Password = publishertest.GrazeUser, publishertest.GrazePassword
 	}
-	c, err := New(cfg, publisher.Config{AuthToken: "the-lams-t0ken", Endpoints: []publisher.EndpointConfig{lam}})
+	c, err := New(cfg, publisher.Config{Kind: moogsoft.Kind{}, SecretKeys: []string{"the-lams-t0ken"}, Endpoints: []publisher.EndpointConfig{lam}})
 	if err != nil {
 		t.Fatal(err)
 	}

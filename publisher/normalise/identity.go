@@ -20,6 +20,8 @@ type keySpec struct {
 // CloseConfig describes the closes of a webhook, as set by its CloseUrl. The zero value means that
 // there is no CloseUrl.
 type CloseConfig struct {
+	// HasAddress is set if closes go to an address of their own.
+	HasAddress bool
 	// KeyFields are the fields of Mapping that are part of the address, and so identify the alert.
 	KeyFields []string
 	// NoCloses is set if no close is posted, so that no key is needed.

@@ -44,10 +44,10 @@ func (n *Normaliser) closeDisplaysName() bool {
 	return n.cfg.Shape.StoresFullClose
 }
 
-// NeedsOnlyATitleToClose reports whether a webhook can close a vanished alert by its id, but shows
-// the alert's title in that close.
+// NeedsOnlyATitleToClose reports whether a vanished alert can be closed by its id, but that close
+// shows the alert's title. Other destinations display the title from earlier events.
 func (n *Normaliser) NeedsOnlyATitleToClose() bool {
-	return n.cfg.Shape == ListedShape && n.keys.byID && !n.cfg.Closes.NoCloses && n.closeDisplaysName()
+	return n.keys.byID && !n.cfg.Closes.NoCloses && n.closeDisplaysName()
 }
 
 // titleInKeyWarnings warns of each key that is made of event.title.

@@ -12,7 +12,7 @@ import (
 // HiddenFields returns the incident fields that SyncBack needs, but that this user cannot see in
 // any of the newest alerts with an incident. An access rule omits or empties a field without an
 // error. tried is false if no alert has an incident.
-func HiddenFields(ctx context.Context, api syncback.API) (hidden []string, tried bool, err error) {
+func (Source) HiddenFields(ctx context.Context, api syncback.API) (hidden []string, tried bool, err error) {
 	hidden = []string{"incident.number", "incident.state", "incident.sys_updated_on", "incident.sys_updated_by"}
 	body := struct{ Result syncback.Page[map[string]any] }{syncback.Page[map[string]any]{Limit: 100}}
 	_, err = api.Get(ctx, "/api/now/table/em_alert", url.Values{

@@ -1,6 +1,6 @@
 // Package servicenow sends alerts to ServiceNow's Event Management. For SyncBack, it reads their
-// states from the Table API. cmd/settings uses its Kinds, Shape, LifeCycle and Source, and doctor
-// checks the user's access. Start with servicenow.go, or with syncback.go for SyncBack.
+// states from the Table API. Start with type.go, then read servicenow.go, or syncback.go for
+// SyncBack.
 package servicenow
 
 import (

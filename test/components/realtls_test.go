@@ -246,9 +246,9 @@ func (f *fronts) ask(t *testing.T, address string) map[string]string {
 		}
 	}
 	for who, kind := range map[string]publisher.Kind{
-		"LAM": nil, "webhook": publisher.NewWebhook(publisher.Webhook{}), "APEX": apex.Kind{Key: "key"},
-		"Azure's log-on": azure.New(azure.Config{RuleID: "dcr-" + strings.Repeat("0", 32), Stream: "Custom-A",
-			TenantID: "t", ClientID: "c", ClientSecret: "secret", Authority: address}),
+		"LAM": nil, "webhook": publisher.Webhook{}, "APEX": apex.Kind{Key: "key"},
+		"Azure's log-on": azure.Config{RuleID: "dcr-" + strings.Repeat("0", 32), Stream: "Custom-A",
+			TenantID: "t", ClientID: "c", ClientSecret: "secret", Authority: address},
 	} {
 		cfg := publisher.Config{Name: "to", Kind: kind, Endpoints: []publisher.EndpointConfig{{URL: address, PublicKeyFile: f.cert}}}
 		to, err := publisher.New(cfg, hclog.NewNullLogger(), publisher.NewMetrics(prometheus.NewRegistry(), cfg.Name))

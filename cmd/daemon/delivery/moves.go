@@ -23,7 +23,9 @@ func (s *supervisor) resendAfterMove(ctx context.Context, w *worker) error {
 
 	// Several LAMs stay one receiver while at least one of them stays.
 	present := w.spec.receiver
-	isPresent := func(checksum string) bool { return strings.Contains(present, checksum) }
+	// A webhook whose Type was changed has stayed too.
+	known := present + " " + w.spec.destination.WebhookChecksum()
+	isPresent := func(checksum string) bool { return strings.Contains(known, checksum) }
 	moved := slices.ContainsFunc(earlier, func(receiver string) bool {
 		return receiver != "" && !slices.ContainsFunc(strings.Fields(receiver), isPresent)
 	})

@@ -274,17 +274,15 @@ func (r *Runner) testConsole(ctx context.Context, test *serverTest, client *scom
 }
 
 // endpointConfigs returns one configuration for each readable endpoint of a destination. It leaves
-// out the names and limits, because a change of those needs no test. Only an endpoint of Moogsoft (a
-// LAM, whose Kind is nil) keeps its name.
+// out the names and limits, because a change of those needs no test. Only a LAM keeps its name.
 func endpointConfigs(cfg *settings.Cluster, d settings.Destination) (all []publisher.Config, unreadable error) {
 	whole, unreadable := cfg.ReadablePublisherConfig(d)
 	for _, endpoint := range whole.Endpoints {
-		if whole.Kind != nil {
+		if d.Type != settings.TypeLAM {
 			endpoint.Name = ""
 		}
 		all = append(all, publisher.Config{
 			Kind:       whole.Kind,
-			AuthToken:  whole.AuthToken,
 			SecretKeys: whole.SecretKeys,
 			Endpoints:  []publisher.EndpointConfig{endpoint},
 		})
@@ -355,11 +353,11 @@ func (r *Runner) newDestinationTest(d settings.Destination, cfg publisher.Config
 }
 
 // remainingTestHint tells the operator how to test a destination that a request without events could
-// not verify. Some destinations can only be tested with a real alert. PagerDuty may accept a test
-// event even with a wrong key. A webhook with the setting CloseUrl gets no test events at its main
-// URL. A destination that stores alerts in a table accepts no test events at all.
+// not verify. Some destinations can only be tested with a real alert. A pager may accept a test
+// event even with a wrong key, and shows it to nobody. A webhook with the setting CloseUrl gets no
+// test events at its main URL. A destination that stores alerts in a table accepts no test events.
 func remainingTestHint(d settings.Destination) string {
-	if d.Type == settings.TypePagerDuty || d.HasCloseURL() || d.IsCreateOnly() || !d.AcceptsSelfEvents() {
+	if d.LifeCycle().TestEventsInOutage || d.HasCloseURL() || d.IsCreateOnly() || !d.AcceptsSelfEvents() {
 		return "only a real alert shows whether it works: scomconnector send ID --destination " + d.Name
 	}
 	return "only a test message shows whether it works: scomconnector destination test " + d.Name + " posts one"

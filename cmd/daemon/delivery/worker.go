@@ -13,7 +13,6 @@ import (
 	"scomconnector/poller/pipeline"
 	"scomconnector/poller/syncback"
 	"scomconnector/poller/writeback"
-	"scomconnector/publisher/chat"
 )
 
 // worker is a background task of the leader. It runs until its plan (its inputs) changes or the
@@ -116,9 +115,7 @@ func (s *supervisor) initPipeline(w *worker, clients *clientSet) error {
 		OrphanedAlarms: func() []string { return r.orphanedAlarms(clients, spec) },
 		Connection:     spec.connection,
 	}
-	// To close an alert that has vanished from SCOM, only these destinations need its title looked
-	// up. Others find the alert by its key, and display its name from earlier events.
-	if spec.destination.Shape() == chat.Shape || encoder.earlyNormaliser.NeedsOnlyATitleToClose() {
+	if encoder.earlyNormaliser.NeedsOnlyATitleToClose() {
 		deps.FindTitles = r.Recorder.Titles
 	}
 	destination := spec.destination.Name

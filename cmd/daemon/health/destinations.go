@@ -11,6 +11,7 @@ import (
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/pipeline"
+	"scomconnector/publisher"
 )
 
 // endpointNoun returns the noun that precedes an endpoint's name in a message. A LAM is an endpoint
@@ -98,9 +99,9 @@ func gradeOutages(cfg *settings.Cluster, findings []finding) {
 // those that still work.
 func missesPages(down settings.Destination, all, working []settings.Destination) bool {
 	switch down.Paging() {
-	case settings.PagesAsCluster:
+	case publisher.PagesAsCluster:
 		return !slices.ContainsFunc(working, func(d settings.Destination) bool { return d.Type == down.Type })
-	case settings.PagesWithoutPager:
+	case publisher.PagesWithoutPager:
 		return !slices.ContainsFunc(all, settings.Destination.Pages)
 	default:
 		return down.Pages()

@@ -24,7 +24,6 @@ func EvaluateDestinations(s *v1.Status) []v1.Destination {
 		servers, pipelines := s.PartsOf(name)
 		if len(servers) > 0 {
 			d.Product = settings.ProductName(servers[0].Type)
-			d.Pager = servers[0].Type == settings.TypePagerDuty
 		}
 		d.Condition, d.State, d.Detail = destinationState(s, servers, sumProgress(pipelines))
 		if back := s.SyncBackOf(name); back != nil && back.Uncompared > 0 {
@@ -36,14 +35,14 @@ func EvaluateDestinations(s *v1.Status) []v1.Destination {
 	return all
 }
 
-// markPagingWebhooks sets Pager for the webhooks with "Pages": true, which only the settings show.
-func markPagingWebhooks(all []v1.Destination, cfg *settings.Cluster) {
+// markPagers sets Pager, which only the settings show.
+func markPagers(all []v1.Destination, cfg *settings.Cluster) {
 	if cfg == nil {
 		return
 	}
 	for _, d := range cfg.AllDestinations() {
 		i := slices.IndexFunc(all, func(shown v1.Destination) bool { return shown.Name == d.Name })
-		if i >= 0 && d.Paging() == settings.PagesForEveryEvent {
+		if i >= 0 && d.LifeCycle().IsPager {
 			all[i].Pager = true
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/poller/pipeline"
+	"scomconnector/publisher"
 )
 
 // effectCounter counts what would happen at once to the open alerts of one destination if the tried
@@ -69,7 +70,7 @@ func (r *DryRun) newEffectCounter(ctx context.Context, d settings.Destination) (
 		trial:      t,
 		resendsAll: cfg.LifeCycle.NeedsRefresh || moves,
 	}
-	e.Pager = d.Paging() == settings.PagesForEveryEvent
+	e.Pager = d.Paging() == publisher.PagesForEveryEvent
 	e.lacksAllAlerts = isReceiverUnserved(d, from)
 	if from.LastSettings != nil {
 		e.missedStateChanges = delivery.PipelineConfig(from.LastSettings, from.Destination, 0).Changes == decide.ChangesOpenClose &&

@@ -14,6 +14,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/redact"
+	"scomconnector/publisher"
 	"scomconnector/publisher/normalise"
 )
 
@@ -149,7 +150,7 @@ func inventedAlert() *alert.Alert {
 
 // goneFields returns the fields that the message has only under the current settings. In a chat,
 // they are lines of the text.
-func (x *Example) goneFields(message settings.Message) (gone []string) {
+func (x *Example) goneFields(message publisher.Message) (gone []string) {
 	if message.JSON == nil {
 		for _, name := range slices.Sorted(maps.Keys(x.current.Mapping)) {
 			if _, stays := x.proposed.Mapping[name]; !stays && strings.HasPrefix(name, "custom_info.") {

@@ -11,7 +11,6 @@ import (
 	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/syncback"
 	"scomconnector/publisher"
-	"scomconnector/publisher/servicenow"
 )
 
 // stepSyncBack begins the name of each step about SyncBack, the feature that applies people's
@@ -40,8 +39,8 @@ func (p *reportPart) checkSyncBack(ctx context.Context, dest settings.Destinatio
 
 	p.addTimed(stepSyncBack, passed("its API can be read"), start)
 	p.add(stepSyncBack+" alerts", p.run.localNode.checkSentAlertsVisible(ctx, cfg, api))
-	if dest.Type == settings.TypeServiceNow {
-		p.add(stepSyncBack+" incidents", evaluateHiddenFields(servicenow.HiddenFields(ctx, api)))
+	if source, ok := cfg.Source.(fieldHider); ok {
+		p.add(stepSyncBack+" incidents", checkHiddenFields(ctx, source, api, cfg.Product))
 	}
 }
 
@@ -85,8 +84,13 @@ func (r *runningNode) checkSentAlertsVisible(ctx context.Context, cfg settings.S
 		alert.CauseSyncBackFindsNothing.Wording().Action.Fill(wording.Facts{Subject: cfg.Destination}))
 }
 
-func evaluateHiddenFields(fields []string, tried bool, err error) finding {
-	switch {
+// fieldHider is a syncback.Source whose API may hide fields of incidents without an error.
+type fieldHider interface {
+	HiddenFields(ctx context.Context, api syncback.API) (hidden []string, tried bool, err error)
+}
+
+func checkHiddenFields(ctx context.Context, source fieldHider, api syncback.API, product string) finding {
+	switch fields, tried, err := source.HiddenFields(ctx, api); {
 	case err != nil:
 		return evaluateOutage(err)
 	case !tried:
@@ -94,7 +98,7 @@ func evaluateHiddenFields(fields []string, tried bool, err error) finding {
 	case len(fields) > 0:
 		return warned("it hides "+human.List(fields,
 			"and")+" from this user, so SCOM may miss ticket numbers and resolved incidents",
-			"in ServiceNow, let this user read these fields of the table incident")
+			"in "+product+", let this user read these fields of the table incident")
 	}
 	return passed("the fields of incidents can be read")
 }

@@ -2,6 +2,9 @@ package redact
 
 import "regexp"
 
+// Hidden is displayed in place of a secret.
+const Hidden = "(hidden)"
+
 // HiddenAccount replaces the user name and password in a URL.
 const HiddenAccount = "://(hidden)@"
 

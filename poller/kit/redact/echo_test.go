@@ -23,6 +23,7 @@ import (
 	"scomconnector/publisher"
 	"scomconnector/publisher/apex"
 	"scomconnector/publisher/azure"
+	"scomconnector/publisher/moogsoft"
 )
 
 const secret = "Tr0ub4dor&3-horse"
@@ -36,21 +37,21 @@ type client struct {
 var clients = map[string]client{
 	"SCOM": {true, poll},
 	"LAM, token": {false, func(t *testing.T, said string) []string {
-		return publish(t, publisher.Config{AuthToken: secret}, refusing(t, said))
+		return publish(t, publisher.Config{Kind: moogsoft.Kind{AuthToken: secret}}, refusing(t, said))
 	}},
 	"LAM, password": {true, func(t *testing.T, said string) []string {
 		at := refusing(t, said)
 		at.Username, at.Password = "svc", secret
-		return publish(t, publisher.Config{}, at)
+		return publish(t, publisher.Config{Kind: moogsoft.Kind{}}, at)
 	}},
 	"webhook, header": {false, func(t *testing.T, said string) []string {
-		kind := publisher.NewWebhook(publisher.Webhook{Headers: map[string]string{"Authorization": "Bearer " + secret}})
+		kind := publisher.Webhook{Headers: map[string]string{"Authorization": "Bearer " + secret}}
 		return publish(t, publisher.Config{Kind: kind}, refusing(t, said))
 	}},
 	"webhook, query": {false, func(t *testing.T, said string) []string {
 		at := refusing(t, said)
 		at.URL += "?key=" + url.QueryEscape(secret)
-		return publish(t, publisher.Config{Kind: publisher.NewWebhook(publisher.Webhook{})}, at)
+		return publish(t, publisher.Config{Kind: publisher.Webhook{}}, at)
 	}},
 	"APEX": {false, func(t *testing.T, said string) []string {
 		return publish(t, publisher.Config{Kind: apex.Kind{Key: secret}}, refusing(t, said))
@@ -130,9 +131,9 @@ func toAzure(t *testing.T, serve http.HandlerFunc) []string {
 	if err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	kind := azure.New(azure.Config{
+	kind := azure.Config{
 		RuleID: "dcr-" + strings.Repeat("0", 32), Stream: "Custom-Alerts", TenantID: "tenant.example", ClientID: "app", ClientSecret: secret, Authority: server.URL,
-	})
+	}
 	return publish(t, publisher.Config{Kind: kind}, publisher.EndpointConfig{URL: server.URL, PublicKeyFile: ca})
 }
 

@@ -1,0 +1,21 @@
+package alertmanager
+
+import "scomconnector/publisher"
+
+// Type declares one instance of Prometheus' Alertmanager.
+var Type = publisher.Type{
+	Name:    "alertmanager",
+	Product: "Alertmanager",
+	Traits:  publisher.Traits{LifeCycle: LifeCycle, Paging: publisher.PagesAsCluster, Shape: Shape},
+	Keys:    []publisher.Key{publisher.Username, publisher.Password, publisher.ClientCertFile, publisher.Headers},
+	Open:    func(e publisher.Entry) publisher.Kind { return Kind{Headers: e.Members(publisher.Headers)} },
+	Check:   check,
+	// This is not a fault, because the entries' Filters may never overlap.
+	SharedAddressWarning: "if both select an alert, each resolves the other's copy. Use one entry",
+}
+
+func check(c *publisher.Checker) {
+	if c.GetsEvents && !c.HasFault("Streams") {
+		c.Fault("Streams", `["alerts"]`, "includes events, which are never closed, so Alertmanager could not resolve them")
+	}
+}

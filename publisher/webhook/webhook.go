@@ -1,0 +1,132 @@
+// Package webhook is the type of destination for any receiver that accepts JSON by POST. Its Kind
+// is publisher.Webhook, on which other types build too.
+package webhook
+
+import (
+	"cmp"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
+	"scomconnector/publisher"
+	"scomconnector/publisher/normalise"
+)
+
+// Name is the value of Type in the settings.
+const Name = "webhook"
+
+var (
+	bodySecrets = publisher.Key{Name: "BodySecrets", Form: publisher.FormSecrets}
+	accept      = publisher.Key{Name: "Accept", Form: publisher.FormStatuses}
+	wrapName    = publisher.Key{Name: "WrapName", Form: publisher.FormName, Default: "events"}
+	pages       = publisher.Key{Name: "Pages", Form: publisher.FormFlag}
+	body        = publisher.Key{
+		Name:    "Body",
+		Form:    publisher.FormChoice,
+		Choices: []string{string(publisher.BodyList), string(publisher.BodyObject), string(publisher.BodyWrapped)},
+		Default: string(publisher.BodyList),
+	}
+)
+
+// Type declares the webhook.
+var Type = publisher.Type{
+	Name:    Name,
+	Product: "Webhook",
+	Traits:  traits,
+	Keys: append([]publisher.Key{
+		publisher.URLSecret, publisher.Username, publisher.Password, publisher.ClientCertFile, publisher.Headers,
+		bodySecrets, accept, body, wrapName, closeURL, pages,
+	}, publisher.OAuthKeys...),
+	Reminds:            true,
+	Open:               open,
+	Check:              check,
+	Adapt:              adapt,
+	PathSelectsAccount: true,
+}
+
+var traits = publisher.Traits{Paging: publisher.MayPage, Shape: normalise.MoogsoftShape}
+
+func adapt(e publisher.Entry) publisher.Traits {
+	t := traits
+	if len(e.Mapping) > 0 {
+		t.Shape = normalise.ListedShape
+	}
+	t.Closes.NoCloses = isCreateOnly(e)
+	if address := closeAddress(e); address != nil {
+		t.Closes.KeyFields = address.Fields()
+		t.Closes.HasAddress = true
+		// At a pager, a header may select the team. If it is only a new token, the pager recognises
+		// its open alerts by the key with which it closes them.
+		t.HeadersSelectAccount = e.Has(pages)
+	}
+	if e.Has(pages) {
+		t.Paging = publisher.PagesForEveryEvent
+		t.FirstStart = "now"
+	}
+	// At a pager, an acknowledgement by a script must not keep an alert from paging. With CloseUrl
+	// none, each change would create another alert.
+	if e.Has(pages) || isCreateOnly(e) {
+		t.Changes = decide.ChangesOpenClose
+	}
+	t.LifeCycle = lifeCycle(e, cmp.Or(e.Changes, t.Changes))
+	return t
+}
+
+func lifeCycle(e publisher.Entry, changes decide.Changes) decide.LifeCycle {
+	cycle := decide.LifeCycle{PeopleReadEnds: changes.IsPartial()}
+	if !e.Has(pages) && !e.Has(closeURL) {
+		return cycle
+	}
+	cycle.NoTestEvents = true
+	cycle.WithdrawsWaiting = true
+	cycle.CreateOnly = isCreateOnly(e)
+	if !e.Has(pages) {
+		return cycle
+	}
+
+	cycle.MinEndState = alert.StateResolved
+	cycle.InterruptsPeople = true
+	cycle.IsPager = true
+	if closeAddress(e) != nil { // nobody sees the close of an unknown alert
+		cycle.PeopleReadEnds = false
+		cycle.TestEventsInOutage = true
+	}
+	return cycle
+}
+
+func bodyFormat(e publisher.Entry) publisher.BodyFormat { return publisher.BodyFormat(e.Text(body)) }
+
+func check(c *publisher.Checker) {
+	c.CheckOAuth(true)
+	if c.Text(wrapName) != wrapName.Default && bodyFormat(c.Entry) != publisher.BodyWrapped {
+		c.Warn(wrapName.Name, "is not used, since Body is %s", c.Text(body))
+	}
+	if c.Has(bodySecrets) && bodyFormat(c.Entry) == publisher.BodyList {
+		c.Fault(bodySecrets.Name, "", "cannot be used when Body is a list: set Body to object or wrapped")
+	}
+	checkCloseURL(c)
+	checkReminders(c)
+}
+
+// checkReminders allows reminders only where a second event for an open alert can be silent.
+func checkReminders(c *publisher.Checker) {
+	switch {
+	case c.Remind == 0:
+	case isCreateOnly(c.Entry):
+		c.Fault("RemindMinutes", "", "cannot be used when CloseUrl is none, since each reminder would create another alert")
+	case !c.Has(pages) && !c.HasFault(pages.Name):
+		c.Fault("RemindMinutes", "", `needs "Pages": true, and a receiver that ignores a second event for an open alert`)
+	}
+}
+
+func open(e publisher.Entry) publisher.Kind {
+	return e.WithOAuth(publisher.OAuth2{Kind: publisher.Webhook{
+		Body:            bodyFormat(e),
+		ListName:        e.Text(wrapName),
+		SuccessStatuses: e.Values[accept.Name].Statuses,
+		Headers:         e.Members(publisher.Headers),
+		Fields:          e.Members(bodySecrets),
+		CloseURL:        closeAddress(e),
+		NoCloses:        isCreateOnly(e),
+		NoFalls:         e.Has(pages) && e.Changes.IsPartial(),
+	}})
+}
