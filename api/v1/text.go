@@ -54,8 +54,8 @@ func quotedTitle(name, host, object, id string) string {
 	if name == "" {
 		return cmp.Or(OneLine(id), "a row without an id")
 	}
-	shorten := func(text string) string { return Clip(OneLine(text), 80) }
-	return alert.Title(`"`+shorten(name)+`"`, shorten(host), shorten(object))
+	const limit = 80
+	return alert.ClippedTitle(`"`+Clip(OneLine(name), limit)+`"`, OneLine(host), OneLine(object), limit, limit)
 }
 
 // Title names the alert as AlertTitle does, followed by its object.
@@ -75,8 +75,9 @@ func (m SimulatedMessage) Title() string { return quotedTitle(m.Name, m.Host, m.
 
 // Title returns the alert's title as pagers and chats show it. The ID replaces an unknown name.
 func (a *TracedAlert) Title() string {
-	shorten := func(text string) string { return Clip(OneLine(text), alert.MaxTitleLength) }
-	return alert.Title(shorten(cmp.Or(a.Name, a.Alert)), shorten(a.Host), shorten(a.Object))
+	const limit = alert.MaxTitleLength
+	name := Clip(OneLine(cmp.Or(a.Name, a.Alert)), limit)
+	return alert.ClippedTitle(name, OneLine(a.Host), OneLine(a.Object), limit, limit)
 }
 
 // Clip shortens text at a character boundary, and marks the cut.

@@ -59,6 +59,15 @@ func (e *Event) Object() string {
 	return titleObject(e.Host(), e.Alert)
 }
 
+// UnambiguousObject returns the object for a field beside the host's. That is the object's name,
+// with its containers if there is no computer to distinguish it from others of that name.
+func (e *Event) UnambiguousObject() string {
+	if e.Alert == nil || namesComputer(e.Alert) {
+		return e.Text[TextObject]
+	}
+	return cmp.Or(objectWithContainers(e.Alert), e.Text[TextObject])
+}
+
 // Title returns a title of at most limit characters. Only the name is shortened, so limit must
 // exceed the sum of maxHostChars and maxObjectChars.
 func (e *Event) Title(limit int) string {

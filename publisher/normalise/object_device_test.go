@@ -60,7 +60,7 @@ func TestAPortKeepsItsObjectWhateverMappingMakesOfTheHost(t *testing.T) {
 func TestAParkedPortHasTheSameTitle(t *testing.T) {
 	const event = `{"source":"IF-12","type":"Down","custom_info":{"scom":{"path":"` + switchKey + `","object":"IF-12"}}}`
 	const row = `{"name":"Down","monitoringobjectpath":"` + switchKey + `","monitoringobjectdisplayname":"IF-12"}`
-	const want = "Down on IF-12: IF-12 (" + switchKey + ")"
+	const want = "Down on IF-12 (" + switchKey + ")"
 	if got := alert.Title(MoogsoftShape.ReadTitle(strings.NewReader(event), nil)); got != want {
 		t.Errorf("event: got %q, want %q", got, want)
 	}

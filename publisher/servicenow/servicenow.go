@@ -141,7 +141,7 @@ func appendRecord(dst []byte, e *normalise.Event) []byte {
 		{"metric_name", clip(e.Name())},
 		{"source", clip(e.Text[normalise.TextManager])},
 		{"event_class", clip(e.Text[normalise.TextAgentLocation])},
-		{"resource", clip(e.Text[normalise.TextObject])},
+		{"resource", clip(e.UnambiguousObject())},
 		{"type", clip(e.Text[normalise.TextClass])},
 		{"message_key", e.Key(maxKey)},
 		{"severity", strconv.Itoa(severity)},
