@@ -343,3 +343,21 @@ func TestThePasswordInABasicHeaderIsNotShown(t *testing.T) {
 		t.Errorf("got %v, want the password hidden", got)
 	}
 }
+
+// Listing a permanent or repeatable redirect in Accept would lose every alert.
+func TestOnlyARedirectThatMayFollowSuccessSuggestsAccept(t *testing.T) {
+	for status, want := range map[int]bool{301: false, 302: true, 303: true, 307: false, 308: false} {
+		for _, accept := range [][]int{nil, {200}} {
+			receiver := hook(t, publishertest.Webhook{})
+			receiver.SetFaults(publishertest.Faults{Status: status})
+			webhook := destination(t, toHook(receiver, publisher.Webhook{SuccessStatuses: accept}))
+			got := webhook.Publish(t.Context(), events(1), noOptions)
+			if got.Err == nil {
+				t.Fatalf("%d with Accept %v: the event was accepted", status, accept)
+			}
+			if advice := got.Err.Cause.Remedy(); strings.Contains(advice, "Accept") != want || !strings.Contains(advice, "Url") {
+				t.Errorf("%d with Accept %v: got the advice %q", status, accept, advice)
+			}
+		}
+	}
+}

@@ -115,11 +115,12 @@ func (w Webhook) Open(cfg SessionConfig) (Session, error) {
 }
 
 func (w Webhook) classify(res Response) Classification {
-	if len(w.SuccessStatuses) > 0 {
-		return Classification{Accepted: slices.Contains(w.SuccessStatuses, res.Status)}
-	}
 	switch {
-	case res.Status < 200 || res.Status > 299:
+	case slices.Contains(w.SuccessStatuses, res.Status):
+		return Classification{Accepted: true}
+	case res.Status == http.StatusFound, res.Status == http.StatusSeeOther:
+		return Classification{Summary: "redirects, which is not followed", Cause: alert.CauseWebhookRedirect}
+	case len(w.SuccessStatuses) > 0, res.Status < 200, res.Status > 299:
 		return Classification{}
 	case res.IsHTML && isBlockPage(res.Body):
 		return Classification{

@@ -148,6 +148,10 @@ const (
 // reports a failure.
 const CauseNoReceipt Cause = "webhook: no receipt"
 
+// CauseWebhookRedirect means that a webhook responds with 302 or 303. Some receivers do so after they
+// have processed the request, which no other redirect can mean.
+const CauseWebhookRedirect Cause = "webhook: redirect"
+
 // Causes of a single event's rejection by an endpoint that accepts other events.
 const (
 	CauseEventSize         Cause = "event: size"
