@@ -5,7 +5,7 @@
 // As with raftnode, Open starts a node, Run leads whenever the node can, and Close stops it. The
 // parts of a node are:
 //
-//   - the kv interface (kv.go) and its client for a real etcd (client.go, endpoint.go, explain.go);
+//   - the kv interface (kv.go) and its client for a real etcd (client.go, endpoint.go, token.go, explain.go);
 //   - the identity file in the DataDir (identity.go);
 //   - the state of the contact with etcd (contact.go) and with the other members (members.go);
 //   - a replica of all keys (replica*.go), which the follower loads, keeps up to date, and writes

@@ -135,6 +135,7 @@ func (c *client) connect(e *endpoint) (*clientv3.Client, error) {
 			return nil, fmt.Errorf("%w: %w", errPassword, err)
 		}
 		cfg.Password = password
+		cfg.DialOptions = append(cfg.DialOptions, new(tokenHolder).dialOptions()...)
 	}
 
 	conn, err := clientv3.New(cfg)
@@ -177,8 +178,7 @@ func redialOption() grpc.DialOption {
 	})
 }
 
-// dropConnection closes conn, so that the next connection logs on afresh. The library would send a
-// token that etcd has forgotten, be rejected, and repeat that until the call times out.
+// dropConnection closes conn, so that the next connection logs on afresh.
 func (e *endpoint) dropConnection(conn *clientv3.Client) {
 	if e.conn.CompareAndSwap(conn, nil) {
 		go conn.Close() //nolint:errcheck // it is of no use any more

@@ -132,9 +132,7 @@ func (c *client) inspectEndpoint(ctx context.Context, e *endpoint) EndpointRepor
 
 	report.LoggedOn = err == nil && c.cfg.User != ""
 	if err == nil {
-		if _, err = conn.Get(ctx, c.prefix+keyCluster); err != nil && c.cfg.User != "" && isTransportError(err) {
-			e.dropConnection(conn)
-		}
+		_, err = conn.Get(ctx, c.prefix+keyCluster)
 	}
 	report.Latency = time.Since(began)
 	if err != nil {
