@@ -48,7 +48,7 @@ func (m costMeter) chargeNode(node ast.Node) {
 		}
 	case *ast.CallNode:
 		growth := 8 // a method, such as Format
-		if _, isInserted := x.Callee.(*ast.ConstantNode); isInserted {
+		if _, isInserted := x.Callee.(*ast.ConstantNode); isInserted || callsTruncate(x) {
 			growth = 1
 		}
 		m.charge(copyCost(growth), pointersTo(x.Arguments)...)

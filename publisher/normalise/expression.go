@@ -78,7 +78,7 @@ type rewrite func(root *ast.Node)
 func (l *language) compile(
 	parsed *expression, text string, rewrites []rewrite, options ...expr.Option,
 ) (_ *expression, err error) {
-	options = append(options, expr.DisableBuiltin("now"), expr.MaxNodes(maxExpressionNodes))
+	options = append(options, expr.DisableBuiltin("now"), truncateFunction, expr.MaxNodes(maxExpressionNodes))
 	options = append(options, expr.Patch(visitor(renameVariable)),
 		expr.Patch(&comparisonRewriter{fieldKinds: l.fieldKinds()}))
 	parsed.program, err = buildProgram(text, rewrites, options)
@@ -123,6 +123,7 @@ func buildProgram(text string, rewrites []rewrite, options []expr.Option) (*vm.P
 	}
 
 	insertCharges(&tree.Node)
+	trimSlices(&tree.Node)
 	return compiler.Compile(tree, config)
 }
 
@@ -181,6 +182,10 @@ func (v *inspector) Visit(node *ast.Node) {
 	switch x := (*node).(type) {
 	case *ast.IdentifierNode:
 		v.names = append(v.names, x.Value)
+	case *ast.CallNode:
+		if i := slices.Index(v.names, truncateName); i >= 0 && callsTruncate(x) { // a function is not a field
+			v.names = slices.Delete(v.names, i, i+1)
+		}
 	case *ast.MemberNode:
 		v.recordMember(x)
 	case *ast.VariableDeclaratorNode:
