@@ -161,7 +161,7 @@ func (l *language) inspect(text string, knownNames []string) (*expression, ast.N
 	return &expression{
 		neverTrue:         comparisons.neverTrue,
 		warnings:          append(warnings, comparisons.warnings...),
-		guesses:           comparisons.guesses,
+		guesses:           append(comparisons.guesses, patternBackslashGuesses(&tree.Node)...),
 		shortHostWarnings: comparisons.shortHostWarnings,
 		uses:              uses,
 		usesWholeEvent:    usage.usesWholeEvent(),

@@ -67,6 +67,8 @@ var syntaxHints = []struct{ errorPrefix, hint string }{
 	{`unexpected token Identifier("IN")`, "write it in lower case"},
 	{`unexpected token Identifier("like")`, "there are contains, startsWith, endsWith and matches"},
 	{"invalid char escape", backslashHint},
+	{"error parsing regexp: invalid escape sequence", patternBackslashHint},
+	{"error parsing regexp: invalid character class range: `\\", patternBackslashHint},
 	{"unrecognized character: U+201", "type straight quotation marks"},
 	{"invalid operation: not (mismatched", "put what it negates in brackets, not (...)"},
 	{"invalid operation: ! (mismatched", "put what it negates in brackets, !(...)"},
