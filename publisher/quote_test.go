@@ -62,7 +62,7 @@ func TestAnEmbeddedPictureIsNotSearchedForSecrets(t *testing.T) {
 }
 
 func TestAnAnswerThatQuotesTheEventShowsNoPasswordOfAnAddress(t *testing.T) {
-	ep := &endpoint{certs: &certStore{}}
+	ep := &endpoint{session: NewSession(Webhook{}.classify, nil), certs: &certStore{}}
 	for name, c := range map[string]struct{ contentType, body string }{
 		"text":             {contentType: "text/plain", body: "bad event: https://svc:PASSW0RD@portal/disk"},
 		"escaped slashes":  {contentType: "application/json", body: `{"got": "https:\/\/svc:PASSW0RD@portal\/disk"}`},
