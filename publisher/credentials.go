@@ -59,8 +59,7 @@ func (ep *endpoint) test(ctx context.Context, cfg Config, format *RequestFormat)
 		out = ep.sendProbe(ctx, probe, cfg.ResponseTimeout)
 		return out, out.class != classAccepted || !probe.AcceptsAnyKey
 	}
-	switch cfg.Kind.(type) {
-	case Webhook, OAuth2: // even a GET may trigger the webhook, so test only its proxy and its token endpoint
+	if format.NoGet { // test only the proxy and the token endpoint
 		if ep.proxy != nil { // an http:// address needs no tunnel, so its proxy password stays untested
 			if err := netfault.ProbeConnection(ctx, ep.target, ep.transport); netfault.IsProxyLoginRejected(err) {
 				return ep.explainError(err), true

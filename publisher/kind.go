@@ -53,8 +53,10 @@ type RequestFormat struct {
 	// address's path, and Test posts a body without events, which a LAM may reject.
 	IsLAM bool
 	// Probe is the request with which Test checks the address and the credentials. Without Probe
-	// and AcceptsEmpty, Test sends a GET, except to a webhook.
+	// and AcceptsEmpty, Test sends a GET, unless NoGet is set.
 	Probe ProbeRequest
+	// NoGet is set if a GET may trigger the receiver, or its response says nothing about a POST.
+	NoGet bool
 }
 
 // ProbeRequest is a test request that has no visible effect at the receiver.

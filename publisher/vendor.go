@@ -56,6 +56,12 @@ func SetDefaultPath(u *url.URL, path string) {
 	}
 }
 
+// CauseAPIKey is the cause of a failure for which the operator must enter another ApiKey.
+const CauseAPIKey alert.Cause = "destination: API key"
+
+// WrongAPIKey classifies a response which says that ApiKey is unknown, missing or not permitted.
+var WrongAPIKey = Classification{RejectsAll: true, Summary: "does not accept the API key", Cause: CauseAPIKey}
+
 // ClassifyWrongAddress classifies a response that is not a receipt, and that the vendor's own rules
 // do not cover. A web firewall's page may concern a single alert, so that case is left to the
 // search for a bad event (search.go).

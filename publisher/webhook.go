@@ -45,6 +45,7 @@ type Webhook struct {
 func (w Webhook) RequestFormat() RequestFormat {
 	f := w.envelope()
 	f.Strict = true
+	f.NoGet = true
 	f.QuotesReceipts = true
 	f.CloseURL = w.CloseURL
 	f.NoCloses = w.NoCloses

@@ -21,6 +21,11 @@ func (c *Checker) checkSecretInUse(s *Cluster, ref SecretRef) {
 			return
 		}
 	}
+	for i, e := range s.Destinations {
+		if name, isOwn := strings.CutPrefix(ref.Key, fmt.Sprintf("Destinations[%d].", i)); isOwn {
+			ref.declared = declared(typeNamed(e.Type), name)
+		}
+	}
 	c.checkSecret(ref)
 }
 
@@ -34,7 +39,7 @@ func (c *Checker) checkSecret(ref SecretRef) {
 		return
 	}
 
-	text = TrimSecret(ref.Key, text)
+	text = ref.declared.WithoutScheme(TrimSecret(ref.Key, text))
 	path, inFile := ref.Secret.file()
 	if inFile {
 		c.warnIfNotPrivate(ref.Key, path)

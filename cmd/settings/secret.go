@@ -11,6 +11,7 @@ import (
 
 	"scomconnector/poller/kit/certfile"
 	"scomconnector/poller/kit/redact"
+	"scomconnector/publisher"
 )
 
 // Secret is a reference to a password or token. It never prints the secret itself, whether with %v,
@@ -236,6 +237,8 @@ type SecretRef struct {
 	Key    string
 	Line   int
 	Secret Secret
+
+	declared publisher.Key // set only while a destination's secret is checked
 }
 
 // resolvePath resolves a relative path from dir. A path of another operating system stays

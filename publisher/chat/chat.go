@@ -35,16 +35,28 @@ type Kind struct {
 	Classify func(publisher.Response) publisher.Classification
 	// Probe is empty if the service has no request that leaves no trace.
 	Probe publisher.ProbeRequest
+	// TestsByGet is set if, without a Probe, the response to a GET shows a wrong address.
+	TestsByGet bool
 }
 
 // RequestFormat implements publisher.Kind.
 func (k *Kind) RequestFormat() publisher.RequestFormat {
-	return publisher.RequestFormat{Strict: true, Probe: k.Probe}
+	return publisher.RequestFormat{Strict: true, Probe: k.Probe, NoGet: !k.TestsByGet}
 }
 
 // Open implements publisher.Kind.
 func (k *Kind) Open(publisher.SessionConfig) (publisher.Session, error) {
 	return publisher.NewSession(k.Classify, nil), nil
+}
+
+// CauseAddress is the cause of a failure for which the operator must copy the webhook's address again.
+const CauseAddress alert.Cause = "chat: address"
+
+// WrongAddress classifies a response which says that the webhook is unknown or revoked.
+var WrongAddress = publisher.Classification{
+	RejectsAll: true,
+	Summary:    "does not accept the webhook's address",
+	Cause:      CauseAddress,
 }
 
 // ClassifyNoReceipt classifies a response that is not the service's receipt. An unknown 2xx causes

@@ -33,7 +33,7 @@ func appendEvent(dst []byte, e *normalise.Event) []byte {
 	case ends:
 		severity = ""
 	default:
-		fields = normalise.ClipChars(fieldLines(e), maxFields)
+		fields = normalise.ClipChars(e.CustomInfoLines(), maxFields)
 		text = human.Join("\n", text, fields)
 		links = linkLines(e)
 	}
@@ -47,15 +47,4 @@ func appendEvent(dst []byte, e *normalise.Event) []byte {
 		{"fields", fields},
 		{"links", links},
 	})
-}
-
-// fieldLines returns a line "NAME: VALUE" for each non-empty field of Mapping.
-func fieldLines(e *normalise.Event) string {
-	lines := ""
-	for _, f := range e.MappedFields(maxFields) {
-		if f.Text != "" {
-			lines = human.Join("\n", lines, f.Name+": "+f.Text)
-		}
-	}
-	return lines
 }

@@ -51,6 +51,7 @@ type Event struct {
 	Severity  int               // on Moogsoft's scale, from 0 (clear) to 5
 	AgentTime int64             // seconds since 1970
 	Custom    []CustomField
+	IsTest    bool // an operator has requested the event as a test
 
 	normaliser        *Normaliser
 	descriptionTail   string   // the full description is "<Text[TextDescription]>: <descriptionTail>"
@@ -67,6 +68,7 @@ func (e *Event) Config() *Config { return &e.normaliser.cfg }
 // JSON.
 type CustomField struct {
 	Name    string
+	ofShape bool // Shape.IsShapeField has accepted the name; otherwise it followed "custom_info."
 	text    string
 	rawJSON string // any value other than text; if set, text is unused
 }

@@ -68,15 +68,23 @@ func (e *Event) UnambiguousObject() string {
 	return cmp.Or(objectWithContainers(e.Alert), e.Text[TextObject])
 }
 
-// Title returns a title of at most limit characters. Only the name is shortened, so limit must
-// exceed the sum of maxHostChars and maxObjectChars.
+// Title returns a title of at most limit characters. The name is shortened first. The host and the
+// object are shortened only if they would leave the name less than a third.
 func (e *Event) Title(limit int) string {
 	host := e.Host()
 	object := e.Object()
-	for _, r := range alert.Title("", host, object) {
-		limit -= utf16.RuneLen(r)
+	place := alert.Title("", host, object)
+	for maxPart := limit * 2 / 3; utf16Length(place) > limit*2/3; maxPart-- {
+		place = alert.ClippedTitle("", host, object, maxPart, maxPart)
 	}
-	return alert.Title(ClipChars(e.Summary(), limit), host, object)
+	return ClipChars(e.Summary(), limit-utf16Length(place)) + place
+}
+
+func utf16Length(text string) (length int) {
+	for _, r := range text {
+		length += utf16.RuneLen(r)
+	}
+	return length
 }
 
 // Details returns the description without the alert's name.
@@ -109,6 +117,49 @@ type Field = struct{ Name, Text string }
 // characters.
 func (e *Event) MappedFields(limit int) []Field {
 	return lists.Map(e.Custom, func(c CustomField) Field { return Field{Name: c.Name, Text: ClipChars(c.Text(), limit)} })
+}
+
+// CustomInfo returns the fields that Mapping has added as custom_info.NAME.
+func (e *Event) CustomInfo() (fields []Field) {
+	for _, c := range e.Custom {
+		if !c.ofShape {
+			fields = append(fields, Field{Name: c.Name, Text: c.Text()})
+		}
+	}
+	return fields
+}
+
+// CustomInfoLines returns a line "NAME: VALUE" for each non-empty field of CustomInfo.
+func (e *Event) CustomInfoLines() string {
+	var lines []string
+	for _, f := range e.CustomInfo() {
+		if f.Text != "" {
+			lines = append(lines, f.Name+": "+f.Text)
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+// MappedOr returns the text that Mapping gives a field of the shape, or fallback if it gives none,
+// or only spaces.
+func (e *Event) MappedOr(name, fallback string) string {
+	for _, c := range e.Custom {
+		if c.ofShape && c.Name == name && strings.TrimSpace(c.Text()) != "" {
+			return c.Text()
+		}
+	}
+	return fallback
+}
+
+// AppendMapped appends a comma and a JSON member for each of the shape's named fields that Mapping
+// sets.
+func (e *Event) AppendMapped(dst []byte, names ...string) []byte {
+	for _, c := range e.Custom {
+		if c.ofShape && slices.Contains(names, c.Name) {
+			dst = c.appendValue(append(AppendString(append(dst, ','), c.Name), ':'))
+		}
+	}
+	return dst
 }
 
 // AppendUnlessMapped appends a comma and a JSON member, unless text is empty or Mapping has added a

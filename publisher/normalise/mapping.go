@@ -30,7 +30,7 @@ type mappingEntry struct {
 	field         string // the key in the settings
 	textIndex     int    // index into Event.Text, or -1
 	customName    string // name of the CustomField that the entry adds, if it adds one
-	allowsAnyType bool   // lists and objects are allowed too; true for ListedShape
+	allowsAnyType bool   // lists and objects are allowed too
 	expr          *expression
 }
 
@@ -84,7 +84,7 @@ func (l *language) compileEntry(shape *Shape, field, text string) (mappingEntry,
 func (l *language) resolveTarget(shape *Shape, field string) (mappingEntry, error) {
 	if shape.IsShapeField != nil {
 		if isShapeField, err := shape.IsShapeField(field); isShapeField || err != nil {
-			return mappingEntry{field: field, textIndex: -1, customName: field, allowsAnyType: shape == ListedShape}, err
+			return mappingEntry{field: field, textIndex: -1, customName: field, allowsAnyType: shape.AllowsLists}, err
 		}
 	}
 
@@ -255,7 +255,7 @@ func (m *mappingEntry) setText(e *Event, s string) error {
 }
 
 func (m *mappingEntry) setCustom(e *Event, value any) error {
-	custom := CustomField{Name: m.customName}
+	custom := CustomField{Name: m.customName, ofShape: m.customName == m.field}
 	switch x := value.(type) {
 	case string:
 		custom.text = x

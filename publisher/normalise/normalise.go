@@ -221,6 +221,7 @@ func (n *Normaliser) AppendSelfEvent(dst []byte, self alert.SelfEvent) ([]byte, 
 	cluster := cmp.Or(n.cfg.Cluster, n.cfg.ManagementGroup)
 	signature := boundedSignature("scomconnector::" + cluster + "::" + self.Kind)
 	e := Event{normaliser: n, Severity: min(max(self.Severity, 0), 5), AgentTime: unixSeconds(self.At)}
+	e.IsTest = self.Kind == alert.KindProbe
 	if self.Headline != "" {
 		e.headline = ClipChars(OneLine(self.Headline), maxHeadlineChars)
 		e.pageURL = cmp.Or(self.PageURL, n.cfg.ConnectorAddress)

@@ -29,6 +29,8 @@ type Shape struct {
 	// Moogsoft's event. The value of such a field goes into Event.Custom. An error means that the
 	// name is not allowed. IsShapeField may be nil.
 	IsShapeField func(name string) (bool, error)
+	// AllowsLists means that such a field may also be a list or an object.
+	AllowsLists bool
 
 	// KeyField is the path, in the encoded event, of the key by which the destination finds an
 	// alert again. Dots separate the names of nested objects. It is empty for ListedShape.
@@ -64,7 +66,7 @@ var (
 	}
 	// ListedShape has only the fields that Mapping lists. A dot in a name, as in "payload.summary",
 	// creates a nested object.
-	ListedShape = &Shape{Append: appendListed, IsShapeField: checkListedField, StoresFullClose: true, ForPeople: true}
+	ListedShape = &Shape{Append: appendListed, IsShapeField: checkListedField, AllowsLists: true, StoresFullClose: true, ForPeople: true}
 )
 
 // encode appends e as JSON. It passes a pooled copy to Shape.Append, because passing e to a

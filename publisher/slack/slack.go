@@ -53,6 +53,7 @@ var Workflow = &chat.Kind{
 	MaxListBytes: maxSlackBytes,
 	RenderList:   workflowList,
 	RenderBlocks: workflowBlocks,
+	TestsByGet:   true,
 	Classify:     classify,
 }
 

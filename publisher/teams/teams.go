@@ -27,7 +27,13 @@ type object = map[string]any
 // Workflow is the Kind for a workflow that posts cards to a channel or a chat. The workflow's address
 // is its secret. It has no probe, because every POST runs the workflow. The workflow accepts a card
 // before it posts it, so only its run history shows a lost card.
-var Workflow = &chat.Kind{MaxListBytes: maxCardBytes, RenderList: teamsList, RenderBlocks: teamsBlocks, Classify: classify}
+var Workflow = &chat.Kind{
+	MaxListBytes: maxCardBytes,
+	RenderList:   teamsList,
+	RenderBlocks: teamsBlocks,
+	Classify:     classify,
+	TestsByGet:   true,
+}
 
 func cardMessage(body ...object) []byte {
 	content := object{"type": "AdaptiveCard", "version": "1.4", "msteams": object{"width": "Full"}, "body": body}

@@ -6,7 +6,11 @@ import (
 	"scomconnector/publisher/alertmanager"
 	"scomconnector/publisher/apex"
 	"scomconnector/publisher/azure"
+	"scomconnector/publisher/googlechat"
+	"scomconnector/publisher/jira"
+	"scomconnector/publisher/mattermost"
 	"scomconnector/publisher/moogsoft"
+	"scomconnector/publisher/ntfy"
 	"scomconnector/publisher/pagerduty"
 	"scomconnector/publisher/servicenow"
 	"scomconnector/publisher/slack"
@@ -25,4 +29,8 @@ var All = []*publisher.Type{
 	&slack.Type,
 	&teams.Type,
 	&alertmanager.Type,
+	&jira.Type,
+	&ntfy.Type,
+	&googlechat.Type,
+	&mattermost.Type,
 }

@@ -1,0 +1,110 @@
+package ntfy
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"scomconnector/poller/kit/human"
+	"scomconnector/publisher/normalise"
+)
+
+// shape formats a notification, without its topic. ntfy ignores the fields key and scom, by which
+// the connector recognises a parked event.
+var shape = &normalise.Shape{
+	Append:          appendNotification,
+	IsShapeField:    isShapeField,
+	AllowsLists:     true,
+	KeyField:        "key",
+	FixedKey:        true,
+	StoresFullClose: true,
+	ForPeople:       true,
+	HasSummary:      true,
+	NameField:       "scom.name",
+	HostField:       "scom.host",
+	ObjectField:     "scom.object",
+}
+
+// listFields are the fields that only Mapping can set. They are sent as it gives them.
+var listFields = []string{"tags"}
+
+func isShapeField(name string) (bool, error) {
+	return slices.Contains([]string{"title", "message", "click", "priority"}, name) || slices.Contains(listFields, name), nil
+}
+
+// A server turns a message of 4,096 bytes into an attachment, and accepts 8,192 bytes of JSON.
+const (
+	maxMessageBytes = 3000
+	maxFieldsBytes  = 1000
+	maxLabelBytes   = 300
+	maxLinkBytes    = 2000
+	maxTitleChars   = 200
+)
+
+// ntfy's priorities.
+const (
+	priorityQuiet  = 2
+	priorityNormal = 3
+	priorityUrgent = 5
+)
+
+func appendNotification(dst []byte, e *normalise.Event) []byte {
+	title := normalise.ClipChars(e.MappedOr("title", defaultTitle(e)), maxTitleChars)
+	message := e.MappedOr("message", defaultMessage(e))
+	switch {
+	case e.IsTest:
+		title = "Test: " + title
+	case e.EndsAlert():
+		title = "Closed: " + title
+	}
+	link := e.MappedOr("click", e.Link())
+	if len(link) > maxLinkBytes { // a shortened address would lead elsewhere
+		link = e.Link()
+	}
+
+	dst = normalise.AppendFields(dst, []normalise.Field{
+		{"title", title},
+		{"message", normalise.ClipEscaped(cmp.Or(message, title), maxMessageBytes)}, // without one, ntfy shows "triggered"
+		{"click", link},
+		{"key", e.Key(maxLabelBytes)},
+	})
+	dst = strconv.AppendInt(append(dst[:len(dst)-1], `,"priority":`...), priority(e), 10)
+	dst = normalise.AppendFields(append(dst, `,"scom":`...), []normalise.Field{
+		{"name", normalise.ClipEscaped(e.Summary(), maxLabelBytes)},
+		{"host", normalise.ClipEscaped(e.Host(), maxLabelBytes)},
+		{"object", normalise.ClipEscaped(e.Object(), maxLabelBytes)},
+	})
+	return append(e.AppendMapped(dst, listFields...), '}')
+}
+
+func defaultTitle(e *normalise.Event) string {
+	if e.EndsAlert() {
+		return e.Title(maxTitleChars)
+	}
+	severity := " (" + e.SeverityName() + ")"
+	return e.Title(maxTitleChars-len(severity)) + severity
+}
+
+// defaultMessage is empty for an alert's end, because people already have its description.
+func defaultMessage(e *normalise.Event) string {
+	if e.EndsAlert() && e.Alert != nil && !e.Alert.TimeAdded.IsZero() {
+		return ""
+	}
+	fields := normalise.ClipEscaped(e.CustomInfoLines(), maxFieldsBytes)
+	return human.Join("\n", normalise.ClipEscaped(e.Details(), maxMessageBytes-maxFieldsBytes-len(`\n…`)), fields)
+}
+
+// priority ignores Mapping for an end, which must wake nobody, and for a value that ntfy would
+// reject.
+func priority(e *normalise.Event) int64 {
+	mapped, _ := strconv.ParseInt(e.MappedOr("priority", ""), 10, 64) // 0 if it is no number
+	switch {
+	case e.EndsAlert():
+		return priorityQuiet
+	case mapped >= 1 && mapped <= priorityUrgent:
+		return mapped
+	case e.Severity >= 3:
+		return priorityUrgent
+	}
+	return priorityNormal
+}
