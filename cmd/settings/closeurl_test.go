@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"scomconnector/poller/decide"
 )
 
 // parseWebhook parses settings with one webhook, which has these keys besides its name and Url.
@@ -80,7 +82,7 @@ func TestOnlyTheNewKeysChangeHowAWebhookIsTreated(t *testing.T) {
 		`"Pages": false`:             {tested: true, beats: true},
 		`"Pages": true`:              {pages: true, withdraws: true, beats: true},
 		`"CloseUrl": "none"`:         {withdraws: true},
-		closeURL:                     {withdraws: true},
+		closeURL:                     {},
 		closeURL + `, "Pages": true`: {pages: true, withdraws: true, testedInOutage: true},
 	} {
 		c, faults := parseWebhook(t, keys)
@@ -90,12 +92,36 @@ func TestOnlyTheNewKeysChangeHowAWebhookIsTreated(t *testing.T) {
 		d := c.AllDestinations()[0]
 		got := treatment{
 			pages:          d.Pages(),
-			withdraws:      d.LifeCycle().WithdrawsWaiting,
+			withdraws:      d.LifeCycle().WithdrawsWaiting(),
 			tested:         !d.LifeCycle().NoTestEvents,
-			testedInOutage: d.LifeCycle().TestEventsInOutage,
+			testedInOutage: d.LifeCycle().TestEventsInOutage(),
 			beats:          d.GetsHeartbeats(),
 		}
 		if got != want {
+			t.Errorf("%s: got %+v, want %+v", keys, got, want)
+		}
+	}
+}
+
+func TestAWebhooksKeysSayWhoReadsIt(t *testing.T) {
+	const pages = `"Pages": true, `
+	closeURL := mappedObject + `"CloseUrl": "https://a.test/{ticket.key}"`
+	for keys, want := range map[string]decide.LifeCycle{
+		`"Pages": false`:                       {Audience: decide.Programs},
+		closeURL:                               {Audience: decide.Programs},
+		`"Changes": "state"`:                   {Audience: decide.Chat, Ends: decide.EndsShown},
+		closeURL + `, "Changes": "open-close"`: {Audience: decide.Tickets},
+		`"CloseUrl": "none", "Changes": "all"`: {Audience: decide.Tickets, Ends: decide.EndsNotSent},
+		`"Pages": true`:                        {Audience: decide.Pager, Ends: decide.EndsShown},
+		pages + `"Changes": "all"`:             {Audience: decide.Pager},
+		pages + closeURL:                       {Audience: decide.Pager},
+		pages + `"CloseUrl": "none"`:           {Audience: decide.Pager, Ends: decide.EndsNotSent},
+	} {
+		c, faults := parseWebhook(t, keys)
+		if len(faults) > 0 {
+			t.Fatal(faults)
+		}
+		if got := c.AllDestinations()[0].LifeCycle(); got.Audience != want.Audience || got.Ends != want.Ends {
 			t.Errorf("%s: got %+v, want %+v", keys, got, want)
 		}
 	}

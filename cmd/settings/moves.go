@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"scomconnector/poller/decide"
 )
 
 // Move is a destination that keeps its cursor and its list of sent alerts, although it may now
@@ -30,12 +32,10 @@ func (o Origins) Moves(next *Cluster) (all []Move) {
 
 // DropsDuplicates reports whether the receiver ignores a second event for an open alert. Only then
 // is a new receiver sent the alerts that are open at the old one, as the two may really be one system.
-// A chat cannot drop duplicates, nor can a receiver that gets no closes. A webhook counts as a chat if
-// it has a secret address, pages nobody, and gets only the changes that people read.
+// A chat cannot drop duplicates, nor can a receiver that gets no closes.
 func (d Destination) DropsDuplicates() bool {
 	lifeCycle := d.LifeCycle()
-	isChatWebhook := lifeCycle.PeopleReadEnds && !lifeCycle.IsPager && !d.entry.UrlSecret.IsZero()
-	return !lifeCycle.IsChat() && !isChatWebhook && !lifeCycle.CreateOnly
+	return !lifeCycle.IsChat() && lifeCycle.Ends != decide.EndsNotSent
 }
 
 // IgnoresRepeatedAlarms reports whether an alarm may be sent again without waking anybody anew. A

@@ -106,13 +106,17 @@ func (c *Cluster) SendPolicy(d Destination) SendPolicy {
 // LifeCycle returns how the destination treats an alert from its opening to its end. The type's
 // life cycle does not apply to SCOM's events.
 func (d Destination) LifeCycle() (cycle decide.LifeCycle) {
-	if d.Stream != StreamEvents {
+	isWebhook := d.Type == TypeWebhook
+	switch {
+	case d.Stream == StreamEvents:
+	case isWebhook:
+		cycle = d.entry.webhookLifeCycle()
+	default:
 		cycle = typeNamed(d.Type).lifeCycle
 	}
 	cycle.NoTestEvents = d.Shape().ForPeople
-	cycle.PeopleReadEnds = cycle.PeopleReadEnds && d.entry.changes() != "all"
-	if d.Type == TypeWebhook {
-		return d.entry.webhookLifeCycle(cycle, d.Stream)
+	if isWebhook && !cycle.NoTestEvents {
+		cycle.NoTestEvents = d.entry.Pages || d.entry.CloseUrl != ""
 	}
 	return cycle
 }
@@ -120,7 +124,7 @@ func (d Destination) LifeCycle() (cycle decide.LifeCycle) {
 // usesLookback reports whether InitialLookback can affect any destination.
 func (c *Cluster) usesLookback() bool {
 	return c.FirstStart != "now" || slices.ContainsFunc(c.AllDestinations(), func(d Destination) bool {
-		return d.LifeCycle().IsPager || c.SendPolicy(d).FirstStart != "now"
+		return d.LifeCycle().IsPager() || c.SendPolicy(d).FirstStart != "now"
 	})
 }
 
@@ -130,7 +134,7 @@ func (c *Cluster) describeFirstStart(d Destination) string {
 	switch s := c.SendPolicy(d); {
 	case s.FirstStart == "now":
 		return "changes from now on"
-	case d.LifeCycle().PeopleReadEnds, d.LifeCycle().IsPager:
+	case !d.LifeCycle().GetsPrecautions(), d.LifeCycle().IsPager():
 		return "all open alerts"
 	}
 	return "all open alerts and what changed in the last " + formatHours(c.InitialLookback)
@@ -161,4 +165,4 @@ func (c *Cluster) WithPagingDefaults(text []byte) (explicit []byte, added map[st
 	return root.Pack(), added
 }
 
-func (e *DestinationEntry) isPager() bool { return e.Pages || typeNamed(e.Type).lifeCycle.IsPager }
+func (e *DestinationEntry) isPager() bool { return e.Pages || typeNamed(e.Type).lifeCycle.IsPager() }

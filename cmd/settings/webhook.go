@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/publisher"
 	"scomconnector/publisher/normalise"
@@ -21,7 +20,6 @@ func webhookType() destinationType {
 		paging:             MayPage,
 		shape:              normalise.MoogsoftShape,
 		mappingListsFields: true,
-		lifeCycle:          decide.LifeCycle{PeopleReadEnds: true},
 		keys:               (*DestinationEntry).webhookKeys,
 		check:              (*DestinationEntry).checkWebhook,
 		kind:               (*DestinationEntry).webhookKind,
@@ -70,29 +68,22 @@ func (e *DestinationEntry) checkWebhookReminders(r *reader, path string) {
 	}
 }
 
-// webhookLifeCycle adds the effects of Pages and CloseUrl to the life cycle of the type.
-func (e *DestinationEntry) webhookLifeCycle(cycle decide.LifeCycle, stream string) decide.LifeCycle {
-	if !e.Pages && e.CloseUrl == "" {
-		return cycle
+// webhookLifeCycle concludes from Pages, CloseUrl and Changes who reads a webhook. Only a program
+// can use every change of an alert.
+func (e *DestinationEntry) webhookLifeCycle() (cycle decide.LifeCycle) {
+	getsAllChanges := e.changes() == "all"
+	switch {
+	case e.CloseUrl == closeURLNone:
+		cycle = decide.LifeCycle{Audience: decide.Tickets, Ends: decide.EndsNotSent}
+	case getsAllChanges:
+		cycle = decide.LifeCycle{Audience: decide.Programs, Ends: decide.EndsByKey}
+	case e.CloseUrl != "":
+		cycle = decide.LifeCycle{Audience: decide.Tickets, Ends: decide.EndsByKey}
+	default:
+		cycle = decide.LifeCycle{Audience: decide.Chat, Ends: decide.EndsShown}
 	}
-	cycle.NoTestEvents = true
-	if stream == StreamEvents {
-		return cycle
-	}
-	// Do not send the opening of an alert that has already ended. With Pages it would wake somebody
-	// needlessly, and with CloseUrl none the alert would never be closed.
-	cycle.WithdrawsWaiting = true
-	cycle.CreateOnly = e.CloseUrl == closeURLNone
-	if !e.Pages {
-		return cycle
-	}
-
-	cycle.MinEndState = alert.StateResolved
-	cycle.InterruptsPeople = true
-	cycle.IsPager = true
-	if e.closeURL() != nil { // nobody sees the close of an unknown alert
-		cycle.PeopleReadEnds = false
-		cycle.TestEventsInOutage = true
+	if e.Pages {
+		cycle.Audience = decide.Pager
 	}
 	return cycle
 }

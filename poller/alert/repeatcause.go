@@ -1,6 +1,6 @@
 package alert
 
-// RepeatCause says why a pager or chat was not sent the last repeat of a rule's alert. A repeat is
+// RepeatCause says why people were not sent the last repeat of a rule's alert. A repeat is
 // a further failure of the rule while its alert is open.
 type RepeatCause uint8
 

@@ -6,7 +6,7 @@ import (
 )
 
 // This file detects whether a rule has failed again since its alert's Baseline was taken. A
-// baseline is the stored state of an alert that a pager or chat was not sent. SCOM counts each
+// baseline is the stored state of an alert that people were not sent. SCOM counts each
 // further failure of a rule as a repeat of its open alert.
 
 // repeatTag shortens the alert's repeat count to a byte that is never zero. Zero is reserved for an

@@ -42,7 +42,7 @@ type Decision struct {
 	Outcome alert.Outcome // why the row is not sent; zero if the reason is not worth recording
 	// Reminder says whether the alert is sent again although the row alone would not be.
 	Reminder Reminder
-	// RepeatCause tells operators why a rule's repeat was not sent to a pager or chat. They cannot
+	// RepeatCause tells operators why a rule's repeat was not sent to people. Operators cannot
 	// work that out later, because the history has neither the alert's fields nor its entry.
 	RepeatCause alert.RepeatCause
 	// WaitsForMute is set if the alert or its reminder is sent when a mute ends.
@@ -87,7 +87,7 @@ func (p *Policy) Decide(a *alert.Alert, known Known, times *Times) (Decision, le
 		d = p.decideWithoutWorkflow(a, known, times, d)
 	}
 	d.Reminder = reminder.when
-	if p.InterruptsPeople {
+	if p.InterruptsPeople() {
 		d.RepeatCause = p.repeatCause(a, known, d.Outcome, reminder.whyNot)
 	}
 	isMuted := d.Outcome == alert.OutcomeMuted && !p.IsEndState(a.ResolutionState)

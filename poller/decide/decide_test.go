@@ -287,7 +287,7 @@ func TestAnUnsentRepeatHasItsCause(t *testing.T) {
 		"the Filter":           {filter: "errors", rows: repeatWith(storyRow{}, alert.RepeatFiltered)},
 		"the Filter in a mute": {filter: "errors", rows: repeatWith(storyRow{known: inMute}, alert.RepeatFiltered)},
 		"a monitor":            {monitor: true, rows: repeatWith(storyRow{}, alert.NoRepeatCause)},
-		"nobody is notified":   {receiver: "servicenow", filter: "errors", rows: repeatWith(storyRow{}, alert.NoRepeatCause)},
+		"nobody is notified":   {receiver: "alertmanager", filter: "errors", rows: repeatWith(storyRow{}, alert.NoRepeatCause)},
 		"a new state": {rows: []storyRow{{
 			minute: 70, repeats: 1, state: alert.StateAcknowledged, known: Known{RepeatCountOnly: true},
 			want: Decision{Action: RecordOnly, Outcome: alert.OutcomeRepeat, RepeatCause: alert.RepeatWithNewState},

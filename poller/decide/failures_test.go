@@ -90,7 +90,8 @@ func (s *site) checkFailure(w *world, d Decision) {
 		return
 	}
 	w.postponed = mustRemind && w.muted
-	onlyNewFaults := s.IsChat() || w.state == alert.StateAcknowledged
+	isSilenced := s.IsPager() && w.state == alert.StateAcknowledged
+	onlyNewFaults := s.IsChat() || isSilenced
 	switch {
 	case mustRemind && !w.muted && !reminded:
 		w.fault = "a new fault reaches nobody"

@@ -33,7 +33,6 @@ func (p *Policy) decideWithoutWorkflow(a *alert.Alert, known Known, times *Times
 	inTime := known.LookupElapsed-known.LookupUncounted < LookupTimeout
 	// AwaitLookup needs no place among the waiting rows, because a reconcile finds the alert again.
 	mayWaitBriefly := inTime && !known.CannotWait
-	closeIsRead := p.IsChat() || p.PeopleReadEnds && !p.MayBeUntracked(a, times)
 	switch {
 	case d.Action == Skipped && undecided: // only selected alerts count as skipped
 		return Decision{Action: AwaitLookup}
@@ -43,7 +42,7 @@ func (p *Policy) decideWithoutWorkflow(a *alert.Alert, known Known, times *Times
 		return Decision{Action: AwaitLookupBriefly}
 	case d.Action != Send, !undecided && (ended || !known.MappingNeedsLookup):
 		return d
-	case ended && closeIsRead: // without the Filter, people would get the closes of other teams' alerts
+	case ended && p.PeopleReadEnds(): // without the Filter, people would get the closes of other teams' alerts
 		return Decision{Action: AwaitLookup}
 	case !undecided && !inTime: // the alert is selected, and only a field of its event is missing
 		return d

@@ -44,9 +44,9 @@ func TestWhatAnUndecidedFilterDoesOnceTheWaitIsOver(t *testing.T) {
 		"raised early in a long outage":   {LifeCycle{}, restarted, 30 * time.Minute, 0, AwaitLookup},
 		"found by a first read":           {LifeCycle{}, first, 2 * time.Minute, 0, AwaitLookup},
 		"found by a rewind":               {LifeCycle{}, rewound, 2 * time.Minute, 0, AwaitLookup},
-		"a precaution for a pager":        {LifeCycle{InterruptsPeople: true, IsPager: true}, restarted, time.Hour, alert.StateClosed, Send},
-		"a precaution for a webhook":      {LifeCycle{PeopleReadEnds: true}, restarted, time.Hour, alert.StateClosed, Send},
-		"one for a chat with all changes": {LifeCycle{InterruptsPeople: true}, restarted, time.Hour, alert.StateClosed, AwaitLookup},
+		"a precaution for a pager":        {LifeCycle{Audience: Pager}, restarted, time.Hour, alert.StateClosed, Send},
+		"a precaution for tickets":        {LifeCycle{Audience: Tickets}, restarted, time.Hour, alert.StateClosed, Send},
+		"one for a chat with all changes": {LifeCycle{Audience: Chat}, restarted, time.Hour, alert.StateClosed, AwaitLookup},
 	} {
 		p := Policy{
 			LifeCycle:    c.life,

@@ -173,7 +173,7 @@ func TestWhichRowsMayBeReminders(t *testing.T) {
 	} {
 		r := row{
 			Policy: Policy{
-				LifeCycle: LifeCycle{MinEndState: alert.StateResolved, InterruptsPeople: true, IsPager: true},
+				LifeCycle: LifeCycle{Audience: Pager},
 				Filter:    FilterFunc(func(a *alert.Alert) bool { return a.Name != "excluded" }), Changes: ChangesState,
 			},
 			alert: alert.Alert{IsMonitorAlert: true, Severity: alert.Warning, LastModified: raisedAt.Add(time.Hour).Time()},

@@ -50,7 +50,7 @@ func TestAnEditOfAClosedAlertIsSentOnlyIfItsCloseMayHaveBeenMissed(t *testing.T)
 
 // SyncBack's acknowledgement can be the last write of a version that has also become more severe.
 func TestTheConnectorsOwnWriteHidesNoRise(t *testing.T) {
-	p := Policy{LifeCycle: LifeCycle{MinEndState: alert.StateResolved, InterruptsPeople: true, IsPager: true}}
+	p := Policy{LifeCycle: LifeCycle{Audience: Pager}}
 	sent := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	k := Known{Entry: sentAt(alert.MillisOf(sent)), IsEcho: true}
 	for severity, want := range map[alert.Severity]Action{alert.Warning: RecordOnly, alert.Error: Send} {

@@ -11,15 +11,8 @@ import (
 
 // The life cycles of the types pagerduty and slack.
 var (
-	pager = decide.LifeCycle{
-		MinEndState:        alert.StateResolved,
-		InterruptsPeople:   true,
-		IsPager:            true,
-		WithdrawsWaiting:   true,
-		TestEventsInOutage: true,
-		NoTestEvents:       true,
-	}
-	chat = decide.LifeCycle{InterruptsPeople: true, PeopleReadEnds: true, NoTestEvents: true}
+	pager = decide.LifeCycle{Audience: decide.Pager, NoTestEvents: true}
+	chat  = decide.LifeCycle{Audience: decide.Chat, NoTestEvents: true}
 )
 
 // states are those of the events that the LAM has taken of an alert.

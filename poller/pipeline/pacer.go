@@ -119,7 +119,7 @@ func (c *pacer) collect(w work) {
 
 	// fillBatch also drops withdrawn events, but it is not called during an outage. Without this
 	// call, withdrawn events would then fill the queue, and keep new events out.
-	if c.pipeline.policy.WithdrawsWaiting {
+	if c.pipeline.policy.WithdrawsWaiting() {
 		c.dropWithdrawn()
 	}
 	// If the last item is a poll result, replace it. Otherwise the results of all polls during a
@@ -173,16 +173,16 @@ func (c *pacer) fillBatch(b *batch, mayPost bool) work {
 	b.corrections = c.corrections
 	c.corrections = nil
 	var next *alert.Event // the only event that may be posted; nil allows any
-	if mayPost && c.pipeline.policy.WithdrawsWaiting {
+	if mayPost && c.pipeline.policy.WithdrawsWaiting() {
 		c.dropWithdrawn()
 	}
-	if mayPost && c.pipeline.policy.IsPager {
+	if mayPost && c.pipeline.policy.IsPager() {
 		next = c.chooseNextEvent()
 	}
 
 	w := work{batch: b}
 	w.result = c.moveWaiting(b, mayPost, next)
-	if c.pipeline.policy.IsPager {
+	if c.pipeline.policy.IsPager() {
 		w.laterResult = c.resultBehindPrecautions()
 	}
 	return w

@@ -273,10 +273,10 @@ func New(cfg Config, deps Deps) *Pipeline {
 	p.policy.StrictFilter = deps.StrictFilter
 	p.cfg.Selective = p.policy.Selective
 
-	if p.policy.PeopleReadEnds {
+	if !p.policy.GetsPrecautions() {
 		p.cfg.InitialLookback = 0 // reading earlier changes would add only the closes of alerts never sent
 	}
-	if p.policy.WithdrawsWaiting { // each event is checked again just before its request
+	if p.policy.WithdrawsWaiting() { // each event is checked again just before its request
 		p.cfg.MaxBatchEvents = 1
 	}
 	p.draining, p.drain = context.WithCancel(context.Background())
@@ -337,7 +337,7 @@ func (p *Pipeline) initStatus(deps Deps) {
 		s.Vanished = deps.InheritedVanished
 		s.Faults = deps.Faults.Inherit(time.Now())
 		// New settings may have corrected the events. And only a pager gets a page that could end the fault.
-		if s.Faults.Page.Settings != deps.SettingsChecksum || !p.policy.IsPager {
+		if s.Faults.Page.Settings != deps.SettingsChecksum || !p.policy.IsPager() {
 			s.Faults.Page = ledger.Fault{}
 		}
 		s.ReconcileFails = p.ledger.Flags().ReconcileFails
@@ -407,7 +407,7 @@ func (p *Pipeline) ConfirmVanished() {
 type term struct {
 	reader *reader
 	sender *sender
-	pacer  *pacer // nil unless Deps.Pace or Policy.WithdrawsWaiting is set
+	pacer  *pacer // nil unless Deps.Pace is set or Policy.WithdrawsWaiting holds
 }
 
 func newTerm(p *Pipeline) *term {
@@ -416,7 +416,7 @@ func newTerm(p *Pipeline) *term {
 	workQueue := newQueue()
 	readGate := newGate()
 	t := &term{reader: newReader(p, scomClock, versions, workQueue, readGate)}
-	if p.pace != nil || p.policy.WithdrawsWaiting {
+	if p.pace != nil || p.policy.WithdrawsWaiting() {
 		t.pacer = newPacer(p, workQueue, versions)
 		workQueue = t.pacer.out
 	}

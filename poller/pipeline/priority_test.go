@@ -138,8 +138,7 @@ func TestAnEndDuringTheRecordOfATriggerNeedsNoRequest(t *testing.T) {
 func TestOnlyARiseAboveTheHighestSeverityIsSent(t *testing.T) {
 	lifeCycles := map[string]decide.LifeCycle{
 		"moogsoft":   {},
-		"webhook":    {PeopleReadEnds: true},
-		"servicenow": {MinEndState: alert.StateResolved},
+		"servicenow": {Audience: decide.Tickets, MinEndState: alert.StateResolved},
 		"chat":       chat,
 	}
 	for name, lifeCycle := range lifeCycles {

@@ -117,7 +117,7 @@ func newWindow(cfg Config, pos Position) *window.Window {
 		Events:           cfg.Stream == StreamEvents,
 		EventsSince:      cfg.EventsSince,
 		FromNow:          cfg.FirstStart == FirstStartNow,
-		ReadsBeforeFloor: cfg.LifeCycle.IsPager,
+		ReadsBeforeFloor: cfg.LifeCycle.IsPager(),
 		DateFirst:        cfg.Selective,
 	}, window.Position{Started: pos.Started, Cursor: pos.Cursor, Floor: pos.Floor})
 }

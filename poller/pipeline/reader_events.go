@@ -79,11 +79,11 @@ func (r *reader) annotateEvent(event *alert.Event, row *row, requested bool) {
 	case ends && !event.IsLogEntry:
 		policy.AnnotateClose(event, row.Alert, r.knownForClose(row.ID), &r.query.times)
 	}
-	if policy.WithdrawsWaiting {
+	if policy.WithdrawsWaiting() {
 		event.Requested = requested
 		event.Batch = r.batcher.currentSeq()
 	}
-	if policy.IsPager {
+	if policy.IsPager() {
 		identity := cmp.Or(row.watch.sentOrZero().identity, r.pipeline.encoder.Identity(row.Alert))
 		event.Key = r.pipeline.encoder.Key(identity)
 	}

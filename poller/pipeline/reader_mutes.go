@@ -108,7 +108,7 @@ func (m *muteView) covering(a *alert.Alert) alert.MutePeriod {
 // AtEnd "monitors". The alert's last change stands in for the time of its last repeat, which SCOM
 // does not return.
 func (m *muteView) dropsRuleAlert(a *alert.Alert) bool {
-	if m.mutes == nil || !m.policy.IsPager || a.IsMonitorAlert {
+	if m.mutes == nil || !m.policy.IsPager() || a.IsMonitorAlert {
 		return false
 	}
 	isCovered := func(t time.Time) bool { return surelyPrecedes(t, m.mutes.LastPeriod(a, t).RulesDroppedUntil) }

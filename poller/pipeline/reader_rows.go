@@ -52,7 +52,7 @@ func (r *reader) handleRow(ctx context.Context, row *row) error {
 	if r.sendRequests.querying[row.ID] { // an operator's send request bypasses all rules
 		return r.processRequestedRow(ctx, row)
 	}
-	if policy.WithdrawsWaiting {
+	if policy.WithdrawsWaiting() {
 		r.withdrawQueuedEvents(row)
 	}
 
@@ -112,7 +112,7 @@ func (r *reader) endWait(row *row) {
 	if row.watch.reread != nil {
 		r.rereads.onDecided(row)
 	}
-	if r.pipeline.policy.WithdrawsWaiting {
+	if r.pipeline.policy.WithdrawsWaiting() {
 		r.watchQueuedEvent(row)
 	}
 }
@@ -251,6 +251,6 @@ func (r *reader) startHold(row *row) {
 // shouldDeferEnd reports whether a resolved or closed alert should be skipped now and reread later,
 // because the pager's queue is long and new alerts need its capacity.
 func (r *reader) shouldDeferEnd(row *row) bool {
-	return r.pipeline.policy.IsPager && r.pipeline.policy.IsEndState(row.ResolutionState) &&
+	return r.pipeline.policy.IsPager() && r.pipeline.policy.IsEndState(row.ResolutionState) &&
 		!row.known.InFlight && r.inFlight.alertCount() >= longQueueLength
 }

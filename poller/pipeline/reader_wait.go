@@ -13,7 +13,7 @@ func (r *reader) waitForDestination(ctx context.Context) bool {
 	// Some destinations cancel a queued event when its alert closes. For those, keep reading during
 	// the destination's outage, in order to see the closes. Their queue (the pacer) has capacity
 	// for the extra events.
-	if r.pipeline.policy.WithdrawsWaiting {
+	if r.pipeline.policy.WithdrawsWaiting() {
 		return ctx.Err() == nil
 	}
 	// Keep polling while SCOM is failing, or we would not notice its recovery.

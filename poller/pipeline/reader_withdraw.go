@@ -84,6 +84,6 @@ func (p *Pipeline) discard(f *inFlight, versions ...alert.Version) {
 // an alert that has ended. It is always false without WithdrawsWaiting.
 func (p *Pipeline) hasEndInFlight(e *alert.Event, f *inFlight) bool {
 	newest, _ := f.newest(e.ID)
-	return p.policy.WithdrawsWaiting && !p.policy.IsEndState(e.State) &&
+	return p.policy.WithdrawsWaiting() && !p.policy.IsEndState(e.State) &&
 		p.policy.IsEndState(newest.State) && newest.LastModified > e.LastModified
 }

@@ -195,7 +195,7 @@ func (s *sender) deliverWaiting(ctx context.Context) error {
 // the end of an outage. Further events then stay in the pacer, which can send the most urgent ones
 // first after the outage.
 func (s *sender) acceptsWork() bool {
-	return !s.retryQueueFull() && (!s.pipeline.policy.IsPager || !s.retryQueue.HasUntriedProbe())
+	return !s.retryQueueFull() && (!s.pipeline.policy.IsPager() || !s.retryQueue.HasUntriedProbe())
 }
 
 // isStopped reports whether ctx has ended or Drain was called.

@@ -8,6 +8,7 @@ import (
 
 	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 	"scomconnector/poller/ledger"
 )
 
@@ -29,7 +30,7 @@ func (s *sender) recordPostFailure(failure ledger.Fault) ledger.Fault {
 // isPage reports whether the event would open an alert at a pager, or page for it again.
 func (s *sender) isPage(e *alert.Event) bool {
 	policy := &s.pipeline.policy
-	isOpenAlert := policy.IsPager && e.Kind == "" && !policy.IsEndState(e.State)
+	isOpenAlert := policy.IsPager() && e.Kind == "" && !policy.IsEndState(e.State)
 	mayPage := e.Pages || !e.IsUpdate
 	return isOpenAlert && mayPage
 }
@@ -123,7 +124,7 @@ func (s *sender) endFaultsIfProven(events []alert.Event, delivery alert.Delivery
 	// A working receiver may respond to the close of an unknown alert with 404, but so does a wrong
 	// address. A waiting alert would be better evidence.
 	got404 := slices.Equal(delivery.Results, []alert.EventResult{alert.EventUnneeded}) && events[0].Precaution &&
-		!s.pipeline.policy.CreateOnly
+		s.pipeline.policy.Ends != decide.EndsNotSent
 	trusts404 := fault.IsActive() && fault.HTTPStatus != http.StatusNotFound && fault.URLStatus == 0
 	if accepted || acceptsOthers {
 		s.onDestinationUp()
@@ -219,7 +220,7 @@ func (s *sender) needsTest(unreachable bool) bool {
 	}
 	fault := s.pipeline.live.faults().Post
 	isRetestDue := fault.IsActive() && fault.URLStatus == 0 && time.Since(s.outage.lastPostAt) >= retestInterval
-	return s.pipeline.policy.TestEventsInOutage && (unreachable || isRetestDue)
+	return s.pipeline.policy.TestEventsInOutage() && (unreachable || isRetestDue)
 }
 
 // retestInterval is the pause between the test events of a pager that responds, but accepts no

@@ -263,7 +263,7 @@ func (s *sender) markBeforeResend(ctx context.Context, events []alert.Event, sen
 	switch {
 	case sent.Exists() && !sent.NeedsResend() && sent.State == v.State:
 		// A mark would only cause the alert to be sent twice.
-	case s.pipeline.policy.IsOpen(sent) && !s.pipeline.policy.IsPager:
+	case s.pipeline.policy.IsOpen(sent) && !s.pipeline.policy.IsPager():
 		// The post changes the alert's state at the destination, but not in the map. Without a
 		// mark, the reader would send nothing if the alert then returned to the state in the map.
 		return s.commitMarks(ctx, []ledger.Last{sent.InDoubt(v)})

@@ -88,7 +88,7 @@ func (s *sender) retryDue(ctx context.Context) error {
 func (s *sender) retryEvents(ctx context.Context, events []alert.Event) (down bool, err error) {
 	// Which requests a pager needs for an event depends on whether the alert's previous version was
 	// delivered. That may have changed while the event waited.
-	if s.pipeline.policy.IsPager {
+	if s.pipeline.policy.IsPager() {
 		for i := range events {
 			s.prepareEvent(&events[i])
 		}

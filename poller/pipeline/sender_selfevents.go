@@ -7,6 +7,7 @@ import (
 
 	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/retry"
 )
 
@@ -41,7 +42,7 @@ type rejectedSelfEvent struct {
 // testEvent returns a harmless event, or nil if the destination must not get one. For a pager, the
 // event resolves an incident that does not exist.
 func (s *sender) testEvent() []byte {
-	if s.pipeline.policy.NoTestEvents && !s.pipeline.policy.TestEventsInOutage {
+	if s.pipeline.policy.NoTestEvents && !s.pipeline.policy.TestEventsInOutage() {
 		return nil
 	}
 	body, err := s.pipeline.encoder.AppendSelfEvent(nil, alert.SelfEvent{
@@ -203,7 +204,7 @@ func (s *sender) onSelfEventAccepted(now time.Time, event alert.SelfEvent, body 
 	delete(s.selfEvents.rejected, event.Kind)
 	s.selfEvents.MarkAccepted(event, now)
 	isRoutine := event.Kind == alarms.KindHeartbeat || event.Kind == alarms.KindOutageReport
-	isOmitted := s.pipeline.policy.CreateOnly && event.Severity == alarms.SeverityClear
+	isOmitted := s.pipeline.policy.Ends == decide.EndsNotSent && event.Severity == alarms.SeverityClear
 	if !isRoutine && !isOmitted {
 		s.log.Info("self-alert sent", "kind", event.Kind, "severity", event.Severity)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 )
 
 // This file adds the sender's results to the record of alerts: the node's local history of each
@@ -33,7 +34,7 @@ func (s *sender) recordUnneeded(e *alert.Event, scomNow, localNow alert.Millis) 
 	switch {
 	case !s.pipeline.policy.IsEndState(e.State): // the pager's API has no request for this change
 		c.Outcome = alert.OutcomeUnchanged
-	case s.pipeline.policy.CreateOnly:
+	case s.pipeline.policy.Ends == decide.EndsNotSent:
 		c.Outcome = alert.OutcomeCloseOmitted
 	default:
 		c.Outcome = alert.OutcomeDelivered

@@ -10,7 +10,7 @@ import (
 )
 
 // LifeCycle describes a channel, where people read both the opening and the close of each alert.
-var LifeCycle = decide.LifeCycle{InterruptsPeople: true, PeopleReadEnds: true}
+var LifeCycle = decide.LifeCycle{Audience: decide.Chat}
 
 const (
 	// maxDetailedAlerts is how many alerts a message can show as blocks with descriptions. A

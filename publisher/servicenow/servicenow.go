@@ -26,7 +26,7 @@ const (
 )
 
 // LifeCycle describes an alert in Event Management, which is cleared when it is Resolved in SCOM.
-var LifeCycle = decide.LifeCycle{MinEndState: alert.StateResolved}
+var LifeCycle = decide.LifeCycle{Audience: decide.Tickets, MinEndState: alert.StateResolved}
 
 // Kind is the publisher.Kind for the Event Management of one instance.
 type Kind struct {

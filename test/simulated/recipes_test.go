@@ -77,7 +77,7 @@ func TestEachPrintedEntryCarriesAnAlertThroughItsLife(t *testing.T) {
 		"servicenow": serviceNowLife, "slack": chatLife, "teams": chatLife,
 		"events": everyVersion, "now": serviceNowLife,
 		"jira":        "open, open, open, open, closed, closed, closed, closed open, closed closed",
-		"ntfy":        strings.NewReplacer("N", "priority-5", "C", "priority-2").Replace("N, N, N, N, N C, N C C, N C C, N C C N, N C C N C"),
+		"ntfy":        strings.NewReplacer("N", "priority-5", "C", "priority-2").Replace("N, N, N, N, N C, N C, N C, N C N, N C N C"),
 		"google-chat": strings.ReplaceAll(chatLife, "New", "Open"),
 		"mattermost":  strings.ReplaceAll(chatLife, "New", "Open"),
 	}

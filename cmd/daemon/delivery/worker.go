@@ -133,7 +133,7 @@ func (s *supervisor) initPipeline(w *worker, clients *clientSet) error {
 	deps.MayCloseBack = func(id alert.ID) bool { return r.mayCloseBack(spec.destination.Name, id) }
 
 	echoes := w.values.echoPolicy
-	isPager := spec.pollerConfig.LifeCycle.IsPager
+	isPager := spec.pollerConfig.LifeCycle.IsPager()
 	deps.IsEcho = func(a *alert.Alert, old alert.Version) bool {
 		withheld := echoes == settings.EchoNone ||
 			echoes == settings.EchoOnlyCloses && !spec.pollerConfig.LifeCycle.IsEndState(a.ResolutionState)
@@ -154,7 +154,7 @@ func (s *supervisor) initPipeline(w *worker, clients *clientSet) error {
 	// in the cluster's first settings is, because the cluster may have been set up anew after losing
 	// all its data. The pager may then still have open incidents, and such a loss cannot always be
 	// detected otherwise.
-	if cfg.LifeCycle.IsPager && w.isAddedLater {
+	if cfg.LifeCycle.IsPager() && w.isAddedLater {
 		cfg.InitialLookback = 0
 	}
 	w.pipeline = pipeline.New(cfg, deps)

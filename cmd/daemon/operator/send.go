@@ -112,7 +112,7 @@ func (a *Actions) sendOutcome(
 		out.Status = v1.SentParked
 		out.Text = "It was rejected, and is parked: " + human.Sentence(v1.OneLine(entry.Reason)) +
 			" See: scomconnector parked show " + entry.Key.String()
-	case sent && closed && dest.LifeCycle().CreateOnly:
+	case sent && closed && dest.IsCreateOnly():
 		out.Status = v1.SentDelivered
 		out.Text = "It is resolved or closed in SCOM, and " + order.Destination + " takes no closes, so nothing was sent."
 	case sent && closed:

@@ -107,7 +107,7 @@ func (a *Actions) requestAcknowledgedSends(
 	ctx context.Context, d settings.Destination, ended map[alert.ID]bool,
 ) (n int, err error) {
 	for id := range ended {
-		if last := a.State.Entry(d.Pipeline(), id).Last; last.State != alert.StateAcknowledged || !d.LifeCycle().IsPager {
+		if last := a.State.Entry(d.Pipeline(), id).Last; last.State != alert.StateAcknowledged || !d.LifeCycle().IsPager() {
 			continue
 		}
 		delete(ended, id)

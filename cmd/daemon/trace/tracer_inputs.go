@@ -63,8 +63,8 @@ func (t *Tracer) traceInputs(ctx context.Context) explain.Inputs {
 			Vanished:          vanished,
 			AddedAt:           alert.MillisOf(added[name].At),
 			Restored:          added[name].IsRestored(),
-			IsPager:           d.LifeCycle().IsPager,
-			InterruptsPeople:  d.LifeCycle().InterruptsPeople,
+			IsPager:           d.LifeCycle().IsPager(),
+			InterruptsPeople:  d.LifeCycle().InterruptsPeople(),
 			EndsAtResolved:    d.LifeCycle().IsEndState(alert.StateResolved),
 			NeedsRefresh:      d.LifeCycle().NeedsRefresh,
 			RateLimited: slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool {

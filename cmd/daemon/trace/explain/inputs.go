@@ -60,7 +60,7 @@ type Destination struct {
 	Behind           bool // changes are queued, and SCOM may have more that are unread
 	SendsSkipped     bool // the open alerts from before Floor are sent after all
 	IsPager          bool
-	InterruptsPeople bool // it is a pager or chat
+	InterruptsPeople bool // it is a pager, chat or ticket system
 	EndsAtResolved   bool
 	NeedsRefresh     bool // open alerts are repeated to it
 	Vanished         int  // open alerts that SCOM no longer returns, and that wait for a confirmation

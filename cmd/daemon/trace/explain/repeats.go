@@ -12,7 +12,7 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// This file explains why a pager or chat was not sent a rule's repeat, or a monitor's reminder.
+// This file explains why people were not sent a rule's repeat, or a monitor's reminder.
 
 // shortPauseText describes the quiet interval by its setting, because the value may have changed
 // since the entry was written.

@@ -9,7 +9,7 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// describeOlderAlertRule states when a pager or chat is sent an alert from before its first start.
+// describeOlderAlertRule states when people are sent an alert from before the destination's first start.
 func (s *alertTrace) describeOlderAlertRule() string {
 	const rule = "It is sent if it becomes more severe or is reopened, or if a rule repeats it while it is New."
 	if s.facts.IsMonitorAlert || s.latest.State == alert.StateNew {
@@ -61,7 +61,7 @@ func (s *alertTrace) explainWithheld(line *v1.TracedAlert) {
 		line.Why = "It was raised before this destination's first start. " + s.describeOlderAlertRule()
 		if e.State == alert.StateResolved {
 			s.reason = "it had already ended"
-			line.Why = "It was already Resolved, and pagers and chats are told of such an alert only if its rule fails again."
+			line.Why = "It was already Resolved, and people are told of such an alert only if its rule fails again."
 		} else if s.firstReceipt == nil {
 			s.explainSkipped(line)
 		}
