@@ -20,7 +20,7 @@ type dialect struct {
 	decodeAt func(target *url.URL, body []byte) ([]event, error)
 
 	moogsoft       bool
-	news           bool // people read it, so it is told of no alert that has been dealt with
+	audience       audience // see also destination.readers
 	endsAtResolved bool
 	vendor         *sending          // the defaults of a vendor's own type; nil for others
 	entry          map[string]string // keys of its entry in Destinations
@@ -30,7 +30,31 @@ type dialect struct {
 }
 
 // isPager reports whether the connector knows that the receiver wakes people.
-func (k *dialect) isPager() bool { return k == pagerDuty || k == jira }
+func (k *dialect) isPager() bool { return k.audience == onCall }
+
+// audience says who reads a destination.
+type audience int
+
+const (
+	programs audience = iota
+	onCall
+	channel
+	serviceDesk
+)
+
+// readers returns the audience that the connector must assume. A webhook without Pages and CloseUrl
+// counts as a chat if it gets only some changes.
+func (d destination) readers() audience {
+	if d.audience == programs && d.entry["Type"] == "webhook" && d.some() {
+		return channel
+	}
+	return d.audience
+}
+
+// isForPeople reports whether the destination is told of no alert that has been dealt with.
+func (d destination) isForPeople() bool { return d.readers() != programs }
+
+func (d destination) isChat() bool { return d.readers() == channel }
 
 // eventsOf decodes a request.
 func (k *dialect) eventsOf(target *url.URL, body []byte) ([]event, error) {

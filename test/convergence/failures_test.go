@@ -10,8 +10,6 @@ import (
 // Only a repeat shows that a rule's fault is back. This file checks the two rules that follow from
 // that: a repeat after a pause is a new fault, and a mute with AtEnd "monitors" drops a failure.
 
-func (d destination) isChat() bool { return d.news && !d.isPager() }
-
 // droppedByMute reports whether a pager may lack a rule's alert because a mute has dropped its last failure.
 func (d difference) droppedByMute() bool {
 	if d.ended() || d.confirmed() || !d.destination.isPager() || d.alert.now().IsMonitorAlert {

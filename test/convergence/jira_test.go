@@ -20,7 +20,7 @@ var jira = &dialect{
 	status:         http.StatusAccepted,
 	receipt:        `{"result":"Request will be processed"}`,
 	unknownClose:   ignoreClose,
-	news:           true,
+	audience:       onCall,
 	endsAtResolved: true,
 	decodeAt:       decodeJiraRequest,
 	entry:          map[string]string{"Type": "webhook", "Body": "object"},

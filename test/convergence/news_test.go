@@ -7,12 +7,12 @@ import (
 	"scomconnector/poller/scom/scomtest"
 )
 
-// A pager or chat is not told of an alert that people know already: an older one, or an Acknowledged one. It must be told of news.
+// People are not told of an alert that they know already: an older one, or an Acknowledged one. They must be told of news.
 
-// planNews gives a pager or chat one alert of each kind that people know, and later makes news of it. Random changes seldom do that, and
+// planNews raises one alert of each kind that people know, and later makes news of it. Random changes seldom do that, and
 // seldom leave the alert open until it is checked.
 func (s *site) planNews() {
-	if !slices.ContainsFunc(s.versions[0].destinations, func(d destination) bool { return d.news }) {
+	if !slices.ContainsFunc(s.versions[0].destinations, destination.isForPeople) {
 		return
 	}
 	warning, inMaintenance := selectedByAll, selectedByAll
@@ -139,12 +139,12 @@ func (s *site) checkOldAlerts() {
 	for _, to := range s.versions[0].destinations {
 		for _, a := range s.alerts {
 			_, received := to.state(to.key(a))
-			if !to.news || !to.startNow || !a.raised().Before(s.began) || a.ordered[to.receiver] || len(received) == 0 {
+			if !to.isForPeople() || !to.startNow || !a.raised().Before(s.began) || a.ordered[to.receiver] || len(received) == 0 {
 				continue
 			}
 			d := difference{site: s, config: s.versions[0], alert: a, destination: to}
 			switch first := slices.IndexFunc(received, func(e event) bool { return !e.closes }); {
-			case first != 0 && !to.isPager() && !d.mayBeNews(received[0]): // or its announcement was tried
+			case first != 0 && to.isChat() && !d.mayBeNews(received[0]): // or its announcement was tried
 				s.fail(a.name, "%s was told of the close of %s, which it had not announced", to.host, a.name)
 			case first >= 0 && !d.mayBeNews(received[first]):
 				s.fail(a.name, "%s announced %s, which is older than its first start and no news", to.host, a.name)

@@ -24,7 +24,7 @@ func (s *site) drawReminders(all []destination) {
 		}
 	}
 	for i, d := range all {
-		if d.isChat() || d.dialect == jira {
+		if d.audience == channel || d.dialect == jira {
 			all[i].remind = pick(s, 0, time.Minute, 2*time.Minute)
 		}
 	}

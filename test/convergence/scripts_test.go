@@ -48,7 +48,7 @@ func (v version) hasEnded() bool { return v.isResolved() || v.ResolutionState ==
 
 // asSeen returns the version as the destination's Filter sees it.
 func (d destination) asSeen(v version) scomtest.Alert {
-	if v.failedAgain && (d.news || d.endsAtResolved || d.remind > 0) {
+	if v.failedAgain && (d.isForPeople() || d.endsAtResolved || d.remind > 0) {
 		v.ResolutionState = 0
 	}
 	return v.Alert
