@@ -1,0 +1,133 @@
+package simulated
+
+import (
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/scom/scomtest"
+)
+
+// These entries are webhooks that people read: a ticket system that can only create tickets, two
+// chats, and a pager that shows each end as a message.
+const (
+	incidentTableEntry = `{"Name": "tickets", "Type": "webhook", "Url": "https://contoso.service-now.com/api/now/table/incident",
+		"Body": "object", "FirstStart": "now", "CloseUrl": "none", "Filter": "severity == 'Error'",
+		"Mapping": {"correlation_id": "event.signature", "short_description": "event.title"}}`
+	googleChatEntry = `{"Name": "google-chat", "Type": "webhook", "Url": "https://chat.googleapis.com",
+		"UrlSecret": "file:google-chat-address",
+		"Body": "object", "Changes": "open-close", "FirstStart": "now", "MaxRequestsPerMinute": 50,
+		"Mapping": {"thread.threadKey": "event.signature",
+			"text": "(closed ? 'Closed' : 'Open') + ': \u0060' + replace(replace(event.title, '\u0060', '´'), '<', '‹') + '\u0060 ' + event.link"}}`
+	mattermostEntry = `{"Name": "mattermost", "Type": "webhook", "Url": "https://mattermost.contoso.com",
+		"UrlSecret": "file:mattermost-address", "Body": "object", "Changes": "open-close", "FirstStart": "now",
+		"Mapping": {"key": "event.signature",
+			"text": "(closed ? 'Closed' : 'Open') + ': \u0060' + replace(event.title, '\u0060', '´') + '\u0060 ' + event.link"}}`
+	ntfyEntry = `{"Name": "ntfy", "Type": "webhook", "Url": "https://ntfy.contoso.com/",
+		"Headers": {"Authorization": "file:ntfy-token"}, "Body": "object",
+		"Pages": true, "MaxRequestsPerMinute": 12, "Filter": "severity == 'Error' and !inMaintenance",
+		"Mapping": {"topic": "'scom'", "key": "event.signature", "title": "(closed ? 'Closed: ' : '') + event.title",
+			"click": "event.link", "priority": "closed ? 2 : event.severity >= 3 ? 5 : 3",
+			"message": "closed or description == '' ? event.title : join(split(description, '')[:500])"}}`
+)
+
+// atEachEntry runs f in a world of its own for each entry.
+func atEachEntry(t *testing.T, entries []string, f func(v *vendorSite)) {
+	t.Parallel()
+	for _, entry := range entries {
+		r := parseRecipes(t, "["+entry+"]")[0]
+		t.Run(r.text("Name"), func(t *testing.T) { withRecipe(t, r, site{}, f) })
+	}
+}
+
+// wantEvents waits for the slowest destination, and checks how many events it has received in all.
+func (v *vendorSite) wantEvents(after string, want int) {
+	v.t.Helper()
+	v.pass(time.Minute)
+	if got := len(v.server.Received()); got != want {
+		v.t.Fatalf("after %s: got %d events, want %d", after, got, want)
+	}
+}
+
+// raiseOlder raises an alert that dates from before the destination's first start, and lets a
+// reconcile find it.
+func (v *vendorSite) raiseOlder() (id string) {
+	older := diskFull
+	older.TimeAdded = time.Now().Add(-24 * time.Hour)
+	older.LastModified = older.TimeAdded
+	id = v.group.Raise(older)
+	v.restarted()
+	v.pass(time.Minute)
+	return id
+}
+
+func TestTidyingUpAlertsOpensNothingAtAWebhookThatPeopleRead(t *testing.T) {
+	atEachEntry(t, []string{incidentTableEntry, googleChatEntry, mattermostEntry, ntfyEntry}, func(v *vendorSite) {
+		v.group.SetState(v.raiseOlder(), 249, onCall)
+		v.wantEvents("the acknowledgement of an older alert", 0)
+		v.group.SetState(v.raiseOlder(), 254, onCall)
+		v.wantEvents("the resolve of an older alert", 0)
+		v.group.Update(v.raiseOlder(), onCall, func(a *scomtest.Alert) { a.Owner = onCall })
+		v.wantEvents("a new owner of an older alert", 0)
+
+		resolved := diskFull
+		resolved.ResolutionState = 254
+		v.group.Raise(resolved)
+		v.wantEvents("a new alert that is first read as Resolved", 0)
+
+		v.group.Repeat(v.raiseOlder())
+		v.wantEvents("a new failure of an older alert's rule", 1)
+	})
+}
+
+var entriesThatShowEnds = []string{googleChatEntry, mattermostEntry, ntfyEntry}
+
+func TestPeopleReadNoCloseOfAMutedAlertAfterARestart(t *testing.T) {
+	atEachEntry(t, entriesThatShowEnds, func(v *vendorSite) {
+		sent := v.group.Raise(diskFull)
+		v.wantEvents("an alert before the mute", 1)
+
+		v.orderMute(v1.MuteSelection{Host: "sql*"}, time.Hour, "patching")
+		v.pass(10 * time.Second)
+		closedBefore := v.group.Raise(diskFull)
+		closedAfter := v.group.Raise(diskFull)
+		v.pass(10 * time.Second)
+		v.group.SetState(closedBefore, 255, onCall)
+		v.pass(5 * time.Second)
+		v.restarted()
+		v.group.SetState(closedAfter, 255, onCall)
+		v.wantEvents("the closes of muted alerts", 1)
+
+		v.group.SetState(sent, 255, onCall)
+		v.wantEvents("the close of the alert that was sent", 2)
+	})
+}
+
+func TestPeopleReadNoCloseOfAnOlderAlert(t *testing.T) {
+	atEachEntry(t, entriesThatShowEnds, func(v *vendorSite) {
+		id := v.raiseOlder()
+		v.group.SetState(id, 254, onCall)
+		v.wantEvents("the resolve", 0)
+		v.group.SetState(id, 255, onCall)
+		v.wantEvents("the close", 0)
+	})
+}
+
+func TestAPagerThatShowsEndsGetsOnlyOneForEachPage(t *testing.T) {
+	atEachEntry(t, []string{ntfyEntry}, func(v *vendorSite) {
+		warning := diskFull
+		warning.Severity = scomtest.Warning
+		inMaintenance := diskFull
+		inMaintenance.InMaintenance = true
+		ids := []string{v.group.Raise(diskFull), v.group.Raise(warning), v.group.Raise(inMaintenance)}
+		v.wantEvents("three alerts, of which the Filter selects one", 1)
+
+		v.restarted()
+		for _, state := range []int{254, 255} {
+			for _, id := range ids {
+				v.group.SetState(id, state, onCall)
+			}
+			v.wantEvents("their ends", 2)
+		}
+	})
+}
