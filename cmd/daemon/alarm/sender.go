@@ -189,15 +189,17 @@ func (s *sender) planRaise(in Settings, a alarm) (posts []post) {
 // forgets a destination that was removed.
 func (s *sender) planClear(in Settings, a alarm) (posts []post) {
 	destinations := in.Cluster.AllDestinations()
-	for key := range maps.Clone(s.open) {
+	for key, p := range maps.Clone(s.open) {
 		isNamed := func(d settings.Destination) bool { return d.Name == key.Destination }
 		isCurrent := key.Cluster != "" && slices.ContainsFunc(destinations, isNamed)
 		if key.Kind != a.Kind || isCurrent {
 			continue
 		}
 		delete(s.open, key)
+		isPrecaution := key.Destination == "" && p.raisedAt.IsZero() // see saveWithStopAlarm
 		for _, d := range destinations {
-			if key.isAt(d) {
+			disturbsPeople := isPrecaution && d.LifeCycle().PeopleReadEnds()
+			if key.isAt(d) && !disturbsPeople {
 				s.reopen(open{Destination: d.Name, Cluster: cmp.Or(key.Cluster, s.clusterName(in)), Kind: a.Kind})
 			}
 		}

@@ -50,6 +50,30 @@ func TestAClearFollowsTheSettings(t *testing.T) {
 	}
 }
 
+func TestAChatGetsTheClearOnlyOfAnAlarmThatIsKnownToBeRaised(t *testing.T) {
+	cfg, faults := settings.ParseCluster(settings.InUseName, []byte(`{
+		"ScomServers": [{"ScomAddressHost": "scom", "Domain": "D", "UserId": "u", "Password": "plain:p"}],
+		"Destinations": [{"Name": "chat", "Type": "webhook", "Url": "https://example.com/", "Changes": "open-close"}]
+	}`), settings.Options{})
+	if len(faults) > 0 {
+		t.Fatal(faults)
+	}
+	for name, c := range map[string]struct {
+		saved entry
+		want  int
+	}{
+		"saved in advance":         {saved: entry{open: open{Kind: "k"}}},
+		"reported by another node": {saved: entry{open: open{Kind: "k"}, RaisedAt: time.Now()}, want: 1},
+		"attempted":                {saved: entry{open: open{Destination: "chat", Kind: "k"}}, want: 1},
+	} {
+		s := senderIn(t.TempDir())
+		s.add(c.saved)
+		if got := s.plan(Settings{Cluster: cfg}, end); len(got) != c.want || len(s.entries()) != c.want {
+			t.Errorf("%s: got %d clears of %v, want %d", name, len(got), s.entries(), c.want)
+		}
+	}
+}
+
 func TestAClearDoesNotOvertakeItsAlarm(t *testing.T) {
 	s, in := senderIn(t.TempDir()), renamed(t)
 	inFlight := s.plan(in, raise)

@@ -50,7 +50,9 @@ const keepsRunningCall rpc.Call[rpc.None, bool] = "remains"
 
 func (w *Watcher) serveStopCalls() {
 	clearStopCall.Serve(w.Peers, func(_ context.Context, req clearStopRequest) (bool, error) {
-		w.sender.add(req.Stopped.entry())
+		raised := req.Stopped.entry()
+		raised.RaisedAt = time.Now().UTC()
+		w.sender.add(raised)
 		return true, nil
 	})
 	keepsRunningCall.Serve(w.Peers, func(context.Context, rpc.None) (bool, error) {
@@ -62,8 +64,9 @@ func (w *Watcher) serveStopCalls() {
 }
 
 // saveWithStopAlarm saves this node's stop alarm as possibly open, because a failed disk cannot record
-// that it was raised. A planned stop removes it, so a crash costs a needless clear. A new name of the
-// cluster is used only once it is on disk, where the next process finds it for the clear.
+// that it was raised. A planned stop removes it, so a crash costs a precautionary clear. People who
+// would read that clear get none, even if the alarm was real. A new name of the cluster is used only
+// once it is on disk, where the next process finds it for the clear.
 func (w *Watcher) saveWithStopAlarm(f *file, in Settings) {
 	stop := stoppedNode{Node: w.Node.NodeID}
 	if in.Cluster != nil {
