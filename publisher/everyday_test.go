@@ -79,23 +79,23 @@ func closedLater(a alert.Alert) alert.Alert {
 	return a
 }
 
-// messageType is a type of destination with its default settings. A webhook's events are Moogsoft's.
+// messageType is a type of destination with its default settings.
 type messageType struct {
 	shape    *normalise.Shape
 	composer publisher.Composer // nil: it posts the events themselves
 }
 
-var messageTypes = map[string]messageType{
-	"moogsoft":       {shape: normalise.MoogsoftShape},
-	"apex":           {shape: apex.Shape},
-	"azure":          {shape: azure.Shape},
-	"servicenow":     {shape: servicenow.Shape},
-	"alertmanager":   {shape: alertmanager.Shape},
-	"pagerduty":      {shape: pagerduty.Shape, composer: pagerduty.Kind{RoutingKey: "KEY"}},
-	"slack":          {shape: chat.Shape, composer: slack.Webhook},
-	"slack-workflow": {shape: chat.Shape, composer: slack.Workflow},
-	"teams":          {shape: chat.Shape, composer: teams.Workflow},
-}
+// messageTypes has every type by its name, except the webhook, whose events are Moogsoft's.
+var messageTypes = func() map[string]messageType {
+	all := map[string]messageType{"slack-workflow": {shape: chat.Shape, composer: slack.Workflow}}
+	for _, typ := range types.All {
+		values := map[string]publisher.Value{publisher.RoutingKey.Name: {Text: "KEY"}}
+		composer, _ := typ.Open(publisher.Entry{URL: typ.DefaultURL, Values: values}).(publisher.Composer)
+		all[typ.Name] = messageType{shape: typ.Shape, composer: composer}
+	}
+	delete(all, webhook.Name)
+	return all
+}()
 
 func eventOf(t *testing.T, shape *normalise.Shape, mapping map[string]string, a alert.Alert) alert.Event {
 	t.Helper()
@@ -136,7 +136,7 @@ func TestGoldenMessagesOfEverydayAlerts(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if want := must(os.ReadFile(path)); !bytes.Equal(got.Bytes(), want) {
+		if want, err := os.ReadFile(path); err != nil || !bytes.Equal(got.Bytes(), want) {
 			t.Errorf("%s differs; run with -update, and read the difference", path)
 		}
 	}

@@ -63,13 +63,12 @@ type Type struct {
 
 // Traits say who reads a destination, and how it is sent alerts by default.
 type Traits struct {
-	LifeCycle decide.LifeCycle
-	Paging    Paging
+	LifeCycle decide.LifeCycle // its Audience selects the rules for people
+	Paging    Paging           // needed only for decide.Programs
 	Shape     *normalise.Shape // the fields of its events
 	Closes    normalise.CloseConfig
 
-	// The defaults of the keys with these names. An empty text defers to the general default.
-	Changes              decide.Changes
+	// The defaults of the keys with these names. An empty FirstStart defers to the shared key.
 	FirstStart           string
 	MaxRequestsPerMinute int
 	Remind               time.Duration
@@ -78,25 +77,31 @@ type Traits struct {
 	HeadersSelectAccount bool
 }
 
+// DefaultChanges returns the default of the key Changes. People get only an alert's opening and
+// end: an acknowledgement in SCOM may come from a script and must not silence a pager, and any
+// event may reopen a ticket that people have closed.
+func (t Traits) DefaultChanges() decide.Changes {
+	if t.LifeCycle.InterruptsPeople() {
+		return decide.ChangesOpenClose
+	}
+	return decide.ChangesAll
+}
+
 // Paging says whether a destination pages people, which decides how serious its outage is.
 type Paging int
 
-// The values of Paging. The zero value is invalid.
+// The values of Paging.
 const (
-	// NeverPages is for a chat or a log table.
-	NeverPages Paging = iota + 1
+	// PagesByAudience means that a pager pages, and a chat or a program does not. A ticket system is
+	// assumed to page, unless another destination does.
+	PagesByAudience Paging = iota
 	// MayPage is for a receiver about which nothing is known.
 	MayPage
-	// PagesWithoutPager is for a ticket system, which is assumed to page unless another destination
-	// is a pager.
-	PagesWithoutPager
 	// PagesByRules is for a receiver whose own rules decide which events page.
 	PagesByRules
 	// PagesAsCluster is like PagesByRules, but each instance of a cluster is a separate
 	// destination, and one working instance is enough.
 	PagesAsCluster
-	// PagesForEveryEvent is for a receiver that may wake somebody even for a warning.
-	PagesForEveryEvent
 )
 
 // SyncBack describes how the actions of people at a receiver are read.

@@ -18,9 +18,9 @@ func (d Destination) GetsAlarms() bool { return d.AcceptsSelfEvents() && !d.alar
 
 // EarlierPagerWithAlarms returns the name of an earlier destination of the entry's type that
 // already pages for the connector's alarms. It returns "" if there is none, if the type itself is
-// not PagesForEveryEvent, or if the entry sets Alarms.
+// not a pager, or if the entry sets Alarms.
 func (n *EntryBuilder) EarlierPagerWithAlarms() string {
-	if n.typ.Paging != publisher.PagesForEveryEvent || n.Has(AlarmsKey) {
+	if !n.typ.LifeCycle.IsPager() || n.Has(AlarmsKey) {
 		return ""
 	}
 	c, _ := n.Parse("") // faults are reported when the change is previewed

@@ -261,7 +261,7 @@ func (n *EntryBuilder) Label(name string) string {
 func (n *EntryBuilder) Hint(name string) string { return declared(n.typ, name).Hint }
 
 // ShowsTests reports whether people see a test message at the entry's type, without being paged.
-func (n *EntryBuilder) ShowsTests() bool { return n.typ.LifeCycle.PeopleReadEnds }
+func (n *EntryBuilder) ShowsTests() bool { return n.typ.LifeCycle.PeopleReadEnds() }
 
 // Has reports whether the key is set.
 func (n *EntryBuilder) Has(name string) bool { return objectMembers(n.entry)[name] != nil }

@@ -68,7 +68,7 @@ func (d Destination) Paging() publisher.Paging { return d.traits().Paging }
 // Pages reports whether the destination is known to page people, whatever the other destinations are.
 func (d Destination) Pages() bool {
 	p := d.Paging()
-	return p == publisher.PagesByRules || p == publisher.PagesAsCluster || p == publisher.PagesForEveryEvent
+	return p == publisher.PagesByRules || p == publisher.PagesAsCluster || d.traits().LifeCycle.IsPager()
 }
 
 // Shape returns which fields the destination's events have.

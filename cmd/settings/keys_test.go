@@ -75,7 +75,7 @@ func TestEveryKeyOfTheClusterFileHasItsRange(t *testing.T) {
 		"MoogServers[].IsConnected: " + boolean, "MoogServers[].Destination: " + aName, "MoogServers[].PreviousName: " + aName,
 		"MoogServers[].Username: " + upTo + "256 bytes", "MoogServers[].Password: " + aSecret, "MoogServers[].ClientCertFile: " + aPath,
 		"MoogServers[].ClientKeyFile: " + aPath,
-		"Destinations[].Name: " + aName, "Destinations[].Type: lam, webhook, apex-aiops, azure-logs, pagerduty, servicenow, slack, teams, alertmanager",
+		"Destinations[].Name: " + aName, "Destinations[].Type: " + strings.Join(TypeNames(), ", "),
 		"Destinations[].PreviousName: " + aName,
 		"Destinations[].Filter: " + upTo + "4096 bytes", `Destinations[].Mapping: an object of at most 64 texts, such as {"class": "category"}`,
 		"Destinations[].EventFilter: " + upTo + "4096 bytes", `Destinations[].EventMapping: an object of at most 64 texts, such as {"class": "category"}`,
@@ -123,7 +123,29 @@ func TestEveryKeyOfTheClusterFileHasItsRange(t *testing.T) {
 		"OutboxMaxEntries: 1 to 1000000", "OutboxMaxMB: 1 to 1024", "HeartbeatSeconds: 0 for off, or 10 to 3600 seconds",
 		"Failback: auto, manual", "FailbackDelay: 0" + aDay,
 	}
-	compareRows(t, rows("", new(Cluster).table()), want)
+	// The keys above are released. A further key of a type needs only the manual.
+	got := slices.DeleteFunc(rows("", new(Cluster).table()), func(row string) bool {
+		return isKeyOfAType(row) && !slices.Contains(want, row)
+	})
+	compareRows(t, got, want)
+}
+
+// isKeyOfAType reports whether a type of destination declares the key of a row.
+func isKeyOfAType(row string) bool {
+	name, _, _ := strings.Cut(strings.TrimPrefix(row, "Destinations[]."), ":")
+	return slices.ContainsFunc(types.All, func(typ *publisher.Type) bool { return declared(typ, name).Name != "" })
+}
+
+// An entry is parsed before its Type is known.
+func TestTypesThatShareAKeyAcceptTheSameValues(t *testing.T) {
+	all := destinationTable(new(DestinationEntry))
+	for _, typ := range types.All {
+		for _, own := range new(DestinationEntry).typeKeys(typ) {
+			if first, _ := findKey(all, own.name); !reflect.DeepEqual(first.schema(), own.schema()) {
+				t.Errorf("the key %s of %s differs from that of an earlier type", own.name, typ.Name)
+			}
+		}
+	}
 }
 
 func compareRows(t *testing.T, got, want []string) {

@@ -34,18 +34,18 @@ func (o Origins) Moves(next *Cluster) (all []Move) {
 
 // DropsDuplicates reports whether the receiver ignores a second event for an open alert. Only then
 // is a new receiver sent the alerts that are open at the old one, as the two may really be one system.
-// A chat cannot drop duplicates, nor can a receiver that gets no closes. A webhook counts as a chat if
-// it has a secret address, pages nobody, and gets only the changes that people read.
+// A chat cannot drop duplicates, nor can a receiver that gets no closes.
 func (d Destination) DropsDuplicates() bool {
 	lifeCycle := d.LifeCycle()
-	isChatWebhook := lifeCycle.PeopleReadEnds && !lifeCycle.IsPager && d.entry.value(publisher.URLSecret).isSet()
-	return !lifeCycle.IsChat() && !isChatWebhook && !lifeCycle.CreateOnly
+	return !lifeCycle.IsChat() && lifeCycle.Ends != decide.EndsNotSent
 }
 
 // IgnoresRepeatedAlarms reports whether an alarm may be sent again without waking anybody anew. A
 // paging webhook must have shown that it drops duplicates, by a CloseUrl or by reminders.
 func (d Destination) IgnoresRepeatedAlarms() bool {
-	pagesEachEvent := d.LifeCycle().IsPager && d.LifeCycle().PeopleReadEnds && d.entry.RemindMinutes == 0
+	isUnknownReceiver := d.Type == TypeWebhook && !d.HasCloseURL()
+	mayShowEach := d.LifeCycle().PeopleReadEnds() || isUnknownReceiver
+	pagesEachEvent := d.LifeCycle().IsPager() && mayShowEach && d.entry.RemindMinutes == 0
 	return d.DropsDuplicates() && !pagesEachEvent
 }
 

@@ -58,7 +58,7 @@ func (e *DestinationEntry) checkSending(r *reader, path string) {
 
 // changes returns the value of Changes that applies to the entry.
 func (e *DestinationEntry) changes() decide.Changes {
-	return cmp.Or(e.Changes, e.traits(StreamAlerts).Changes, decide.ChangesAll)
+	return cmp.Or(e.Changes, e.traits(StreamAlerts).DefaultChanges())
 }
 
 // SendPolicy returns the policy for d. The keys of its entry take precedence over the defaults of
@@ -95,20 +95,18 @@ func (c *Cluster) SendPolicy(d Destination) SendPolicy {
 // LifeCycle returns how the destination treats an alert from its opening to its end. The type's
 // life cycle does not apply to SCOM's events.
 func (d Destination) LifeCycle() decide.LifeCycle {
-	traits := d.traits()
-	cycle := traits.LifeCycle
-	cycle.NoTestEvents = cycle.NoTestEvents || traits.Shape.ForPeople
+	cycle := d.traits().LifeCycle
+	cycle.NoTestEvents = cycle.NoTestEvents || cycle.InterruptsPeople()
 	if d.Stream == StreamEvents {
 		return decide.LifeCycle{NoTestEvents: cycle.NoTestEvents}
 	}
-	cycle.PeopleReadEnds = cycle.PeopleReadEnds && d.entry.changes() != "all"
 	return cycle
 }
 
 // usesLookback reports whether InitialLookback can affect any destination.
 func (c *Cluster) usesLookback() bool {
 	return c.FirstStart != "now" || slices.ContainsFunc(c.AllDestinations(), func(d Destination) bool {
-		return d.LifeCycle().IsPager || c.SendPolicy(d).FirstStart != "now"
+		return d.LifeCycle().IsPager() || c.SendPolicy(d).FirstStart != "now"
 	})
 }
 
@@ -118,7 +116,7 @@ func (c *Cluster) describeFirstStart(d Destination) string {
 	switch s := c.SendPolicy(d); {
 	case s.FirstStart == "now":
 		return "changes from now on"
-	case d.LifeCycle().PeopleReadEnds, d.LifeCycle().IsPager:
+	case !d.LifeCycle().GetsPrecautions(), d.LifeCycle().IsPager():
 		return "all open alerts"
 	}
 	return "all open alerts and what changed in the last " + formatHours(c.InitialLookback)
@@ -149,4 +147,4 @@ func (c *Cluster) WithPagingDefaults(text []byte) (explicit []byte, added map[st
 	return root.Pack(), added
 }
 
-func (e *DestinationEntry) isPager() bool { return e.traits(StreamAlerts).LifeCycle.IsPager }
+func (e *DestinationEntry) isPager() bool { return e.traits(StreamAlerts).LifeCycle.IsPager() }

@@ -25,8 +25,8 @@ const CausePath alert.Cause = "Alertmanager: path"
 const alertsPath = "/api/v2/alerts"
 
 // LifeCycle makes the pipeline resend open alerts periodically, because Alertmanager keeps them
-// only in memory. A Resolved alert stops firing.
-var LifeCycle = decide.LifeCycle{MinEndState: alert.StateResolved, NeedsRefresh: true}
+// only in memory. A Resolved alert stops firing. A route may send any event to people, even a test.
+var LifeCycle = decide.LifeCycle{MinEndState: alert.StateResolved, NeedsRefresh: true, NoTestEvents: true}
 
 // Kind is the publisher.Kind for one Alertmanager instance, which is used through its API v2.
 type Kind struct {
@@ -87,7 +87,6 @@ var Shape = &normalise.Shape{
 	IsShapeField:    isShapeField,
 	IsIdentityField: affectsLabels,
 	HasEnded:        hasEnded,
-	ForPeople:       true,
 	HasSummary:      true,
 	KeyField:        "labels." + idLabel,
 	FixedKey:        true,

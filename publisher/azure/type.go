@@ -25,7 +25,7 @@ var (
 var Type = publisher.Type{
 	Name:     "azure-logs",
 	Product:  "Azure Monitor Logs",
-	Traits:   publisher.Traits{Paging: publisher.NeverPages, Shape: Shape},
+	Traits:   publisher.Traits{Shape: Shape},
 	URLLabel: "ingestion endpoint",
 	Keys: []publisher.Key{
 		ruleID, stream, eventStream,

@@ -5,12 +5,8 @@ package chat
 
 import (
 	"scomconnector/poller/alert"
-	"scomconnector/poller/decide"
 	"scomconnector/publisher"
 )
-
-// LifeCycle describes a channel, where people read both the opening and the close of each alert.
-var LifeCycle = decide.LifeCycle{InterruptsPeople: true, PeopleReadEnds: true}
 
 const (
 	// maxDetailedAlerts is how many alerts a message can show as blocks with descriptions. A

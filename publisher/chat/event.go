@@ -8,7 +8,7 @@ import (
 // Shape formats the data from which a chat message is composed. A chat never looks an alert up by
 // its key, and Mapping cannot change the link.
 var Shape = &normalise.Shape{
-	Append: appendEvent, KeyField: "link", FixedKey: true, StoresFullClose: true, ForPeople: true, HasSummary: true,
+	Append: appendEvent, KeyField: "link", FixedKey: true, StoresFullClose: true, HasSummary: true,
 	NameField: "name", HostField: "source", ObjectField: "object",
 }
 

@@ -25,10 +25,8 @@ func (s Service) Type() publisher.Type {
 		Name:    s.Name,
 		Product: s.Product,
 		Traits: publisher.Traits{
-			LifeCycle:            LifeCycle,
-			Paging:               publisher.NeverPages,
+			LifeCycle:            decide.LifeCycle{Audience: decide.Chat},
 			Shape:                Shape,
-			Changes:              decide.ChangesOpenClose,
 			FirstStart:           "now",
 			MaxRequestsPerMinute: s.MaxRequestsPerMinute,
 			Remind:               time.Hour,

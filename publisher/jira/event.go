@@ -15,7 +15,6 @@ var shape = &normalise.Shape{
 	IsShapeField: isShapeField,
 	AllowsLists:  true,
 	KeyField:     "alias",
-	ForPeople:    true,
 	HasSummary:   true,
 	NameField:    "details.name",
 	HostField:    "details.host",

@@ -11,7 +11,6 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/publisher"
-	"scomconnector/publisher/pagerduty"
 )
 
 const alertsPath = "/jsm/ops/integration/v2/alerts"
@@ -30,10 +29,8 @@ var Type = publisher.Type{
 	Name:    "jira",
 	Product: "Jira Service Management",
 	Traits: publisher.Traits{
-		LifeCycle:            pagerduty.LifeCycle,
-		Paging:               publisher.PagesForEveryEvent,
+		LifeCycle:            decide.LifeCycle{Audience: decide.Pager},
 		Shape:                shape,
-		Changes:              decide.ChangesOpenClose,
 		FirstStart:           "now",
 		MaxRequestsPerMinute: 100,
 		Remind:               time.Hour,

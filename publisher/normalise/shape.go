@@ -50,9 +50,6 @@ type Shape struct {
 	// that forgets alerts unless they are repeated.
 	HasEnded func(event []byte) bool
 
-	// ForPeople means that any event may page somebody or appear in a channel, so a node does not
-	// routinely send test events to the destination.
-	ForPeople bool
 	// AlertsOnly means that the format cannot carry the connector's own alarms.
 	AlertsOnly bool
 }
@@ -66,7 +63,7 @@ var (
 	}
 	// ListedShape has only the fields that Mapping lists. A dot in a name, as in "payload.summary",
 	// creates a nested object.
-	ListedShape = &Shape{Append: appendListed, IsShapeField: checkListedField, AllowsLists: true, StoresFullClose: true, ForPeople: true}
+	ListedShape = &Shape{Append: appendListed, IsShapeField: checkListedField, AllowsLists: true, StoresFullClose: true}
 )
 
 // encode appends e as JSON. It passes a pooled copy to Shape.Append, because passing e to a

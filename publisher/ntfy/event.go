@@ -18,7 +18,6 @@ var shape = &normalise.Shape{
 	KeyField:        "key",
 	FixedKey:        true,
 	StoresFullClose: true,
-	ForPeople:       true,
 	HasSummary:      true,
 	NameField:       "scom.name",
 	HostField:       "scom.host",

@@ -34,10 +34,8 @@ var Type = publisher.Type{
 	Name:    "ntfy",
 	Product: "ntfy",
 	Traits: publisher.Traits{
-		LifeCycle:            decide.LifeCycle{MinEndState: alert.StateResolved, InterruptsPeople: true, IsPager: true, WithdrawsWaiting: true, PeopleReadEnds: true},
-		Paging:               publisher.PagesForEveryEvent,
+		LifeCycle:            decide.LifeCycle{Audience: decide.Pager, Ends: decide.EndsShown},
 		Shape:                shape,
-		Changes:              decide.ChangesOpenClose,
 		FirstStart:           "now",
 		MaxRequestsPerMinute: 12, // a server's default limit
 	},

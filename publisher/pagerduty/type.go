@@ -22,10 +22,8 @@ var Type = publisher.Type{
 	Name:    "pagerduty",
 	Product: "PagerDuty",
 	Traits: publisher.Traits{
-		LifeCycle:            LifeCycle,
-		Paging:               publisher.PagesForEveryEvent,
+		LifeCycle:            decide.LifeCycle{Audience: decide.Pager},
 		Shape:                Shape,
-		Changes:              decide.ChangesOpenClose, // an acknowledgement in SCOM may come from a script
 		FirstStart:           "now",
 		MaxRequestsPerMinute: 120,
 		Remind:               time.Hour,

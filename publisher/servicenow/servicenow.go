@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/decide"
 	"scomconnector/publisher"
 	"scomconnector/publisher/normalise"
 )
@@ -24,9 +23,6 @@ const (
 	CauseRole    alert.Cause = "ServiceNow: role"
 	CauseAddress alert.Cause = "ServiceNow: address"
 )
-
-// LifeCycle describes an alert in Event Management, which is cleared when it is Resolved in SCOM.
-var LifeCycle = decide.LifeCycle{MinEndState: alert.StateResolved}
 
 // Kind is the publisher.Kind for the Event Management of one instance.
 type Kind struct {
@@ -115,7 +111,6 @@ var Shape = &normalise.Shape{
 	HostField:       "node",
 	ObjectField:     "resource",
 	StoresFullClose: true,
-	ForPeople:       true,
 }
 
 // ServiceNow's limits, in characters.

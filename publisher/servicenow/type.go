@@ -3,6 +3,7 @@ package servicenow
 import (
 	"time"
 
+	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/poller/syncback"
 	"scomconnector/publisher"
@@ -20,10 +21,8 @@ var Type = publisher.Type{
 	Name:    "servicenow",
 	Product: "ServiceNow",
 	Traits: publisher.Traits{
-		LifeCycle: LifeCycle,
-		Paging:    publisher.PagesWithoutPager,
+		LifeCycle: decide.LifeCycle{Audience: decide.Tickets, MinEndState: alert.StateResolved},
 		Shape:     Shape,
-		Changes:   decide.ChangesOpenClose, // any event would reopen an alert that people have closed in ServiceNow
 		Remind:    24 * time.Hour,
 	},
 	URLLabel: "instance URL",

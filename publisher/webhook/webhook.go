@@ -3,9 +3,6 @@
 package webhook
 
 import (
-	"cmp"
-
-	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/publisher"
 	"scomconnector/publisher/normalise"
@@ -47,9 +44,17 @@ var traits = publisher.Traits{Paging: publisher.MayPage, Shape: normalise.Moogso
 
 func adapt(e publisher.Entry) publisher.Traits {
 	t := traits
+	t.LifeCycle = lifeCycle(e)
+	// Only a receiver of Moogsoft's events is known to ignore a test event.
+	t.LifeCycle.NoTestEvents = len(e.Mapping) > 0 || e.Has(closeURL)
 	if len(e.Mapping) > 0 {
 		t.Shape = normalise.ListedShape
 	}
+	if e.Has(pages) {
+		t.Paging = publisher.PagesByAudience
+		t.FirstStart = "now"
+	}
+
 	t.Closes.NoCloses = isCreateOnly(e)
 	if address := closeAddress(e); address != nil {
 		t.Closes.KeyFields = address.Fields()
@@ -58,37 +63,25 @@ func adapt(e publisher.Entry) publisher.Traits {
 		// its open alerts by the key with which it closes them.
 		t.HeadersSelectAccount = e.Has(pages)
 	}
-	if e.Has(pages) {
-		t.Paging = publisher.PagesForEveryEvent
-		t.FirstStart = "now"
-	}
-	// At a pager, an acknowledgement by a script must not keep an alert from paging. With CloseUrl
-	// none, each change would create another alert.
-	if e.Has(pages) || isCreateOnly(e) {
-		t.Changes = decide.ChangesOpenClose
-	}
-	t.LifeCycle = lifeCycle(e, cmp.Or(e.Changes, t.Changes))
 	return t
 }
 
-func lifeCycle(e publisher.Entry, changes decide.Changes) decide.LifeCycle {
-	cycle := decide.LifeCycle{PeopleReadEnds: changes.IsPartial()}
-	if !e.Has(pages) && !e.Has(closeURL) {
-		return cycle
+// lifeCycle concludes from Pages, CloseUrl and Changes who reads a webhook. Only a program can use
+// every change of an alert.
+func lifeCycle(e publisher.Entry) (cycle decide.LifeCycle) {
+	isAllByDefault := e.Changes == "" && !e.Has(pages)
+	switch {
+	case isCreateOnly(e):
+		cycle = decide.LifeCycle{Audience: decide.Tickets, Ends: decide.EndsNotSent}
+	case e.Changes == decide.ChangesAll, isAllByDefault:
+		cycle = decide.LifeCycle{Audience: decide.Programs, Ends: decide.EndsByKey}
+	case e.Has(closeURL):
+		cycle = decide.LifeCycle{Audience: decide.Tickets, Ends: decide.EndsByKey}
+	default:
+		cycle = decide.LifeCycle{Audience: decide.Chat, Ends: decide.EndsShown}
 	}
-	cycle.NoTestEvents = true
-	cycle.WithdrawsWaiting = true
-	cycle.CreateOnly = isCreateOnly(e)
-	if !e.Has(pages) {
-		return cycle
-	}
-
-	cycle.MinEndState = alert.StateResolved
-	cycle.InterruptsPeople = true
-	cycle.IsPager = true
-	if closeAddress(e) != nil { // nobody sees the close of an unknown alert
-		cycle.PeopleReadEnds = false
-		cycle.TestEventsInOutage = true
+	if e.Has(pages) {
+		cycle.Audience = decide.Pager
 	}
 	return cycle
 }

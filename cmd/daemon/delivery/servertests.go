@@ -357,7 +357,7 @@ func (r *Runner) newDestinationTest(d settings.Destination, cfg publisher.Config
 // event even with a wrong key, and shows it to nobody. A webhook with the setting CloseUrl gets no
 // test events at its main URL. A destination that stores alerts in a table accepts no test events.
 func remainingTestHint(d settings.Destination) string {
-	if d.LifeCycle().TestEventsInOutage || d.HasCloseURL() || d.IsCreateOnly() || !d.AcceptsSelfEvents() {
+	if d.LifeCycle().TestEventsInOutage() || d.HasCloseURL() || d.IsCreateOnly() || !d.AcceptsSelfEvents() {
 		return "only a real alert shows whether it works: scomconnector send ID --destination " + d.Name
 	}
 	return "only a test message shows whether it works: scomconnector destination test " + d.Name + " posts one"

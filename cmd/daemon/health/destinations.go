@@ -98,10 +98,10 @@ func gradeOutages(cfg *settings.Cluster, findings []finding) {
 // missesPages reports whether an outage of down leaves people unpaged, given all destinations and
 // those that still work.
 func missesPages(down settings.Destination, all, working []settings.Destination) bool {
-	switch down.Paging() {
-	case publisher.PagesAsCluster:
+	switch {
+	case down.Paging() == publisher.PagesAsCluster:
 		return !slices.ContainsFunc(working, func(d settings.Destination) bool { return d.Type == down.Type })
-	case publisher.PagesWithoutPager:
+	case down.Paging() == publisher.PagesByAudience && down.LifeCycle().Audience == decide.Tickets:
 		return !slices.ContainsFunc(all, settings.Destination.Pages)
 	default:
 		return down.Pages()

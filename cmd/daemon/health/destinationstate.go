@@ -42,7 +42,7 @@ func markPagers(all []v1.Destination, cfg *settings.Cluster) {
 	}
 	for _, d := range cfg.AllDestinations() {
 		i := slices.IndexFunc(all, func(shown v1.Destination) bool { return shown.Name == d.Name })
-		if i >= 0 && d.LifeCycle().IsPager {
+		if i >= 0 && d.LifeCycle().IsPager() {
 			all[i].Pager = true
 		}
 	}

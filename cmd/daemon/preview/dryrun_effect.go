@@ -70,7 +70,7 @@ func (r *DryRun) newEffectCounter(ctx context.Context, d settings.Destination) (
 		trial:      t,
 		resendsAll: cfg.LifeCycle.NeedsRefresh || moves,
 	}
-	e.Pager = d.Paging() == publisher.PagesForEveryEvent
+	e.Pager = d.LifeCycle().IsPager()
 	e.lacksAllAlerts = isReceiverUnserved(d, from)
 	if from.LastSettings != nil {
 		e.missedStateChanges = delivery.PipelineConfig(from.LastSettings, from.Destination, 0).Changes == decide.ChangesOpenClose &&
