@@ -19,9 +19,9 @@ import (
 	"scomconnector/publisher/chat"
 	"scomconnector/publisher/normalise"
 	"scomconnector/publisher/pagerduty"
-	"scomconnector/publisher/servicenow"
 	"scomconnector/publisher/slack"
-	"scomconnector/publisher/teams"
+	"scomconnector/publisher/types"
+	"scomconnector/publisher/webhook"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"scomconnector/poller/kit/lists"
-	"scomconnector/publisher"
 )
 
 // AlarmsKey is the key that, when false, withholds the connector's alarms that are not about the

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"scomconnector/cluster"
+	"scomconnector/publisher"
+	"scomconnector/publisher/types"
 )
 
 // rows flattens a table to "key: range".

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/lists"
 	"scomconnector/publisher"
 )

@@ -16,12 +16,15 @@ var apiKey = publisher.Key{
 	Hint:  "For a user and password instead, repeat the command with --set Username=NAME; for OAuth, with --set ClientId=ID.",
 }
 
+// lifeCycle clears an alert in Event Management when it is Resolved in SCOM.
+var lifeCycle = decide.LifeCycle{Audience: decide.Tickets, MinEndState: alert.StateResolved}
+
 // Type declares the Event Management of one ServiceNow instance.
 var Type = publisher.Type{
 	Name:    "servicenow",
 	Product: "ServiceNow",
 	Traits: publisher.Traits{
-		LifeCycle: decide.LifeCycle{Audience: decide.Tickets, MinEndState: alert.StateResolved},
+		LifeCycle: lifeCycle,
 		Shape:     Shape,
 		Remind:    24 * time.Hour,
 	},

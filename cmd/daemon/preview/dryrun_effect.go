@@ -12,7 +12,6 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/poller/pipeline"
-	"scomconnector/publisher"
 )
 
 // effectCounter counts what would happen at once to the open alerts of one destination if the tried
