@@ -56,3 +56,15 @@ func TestTheManualsDestinationsWork(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryTypeHasARecipe(t *testing.T) {
+	text, err := os.ReadFile("../../docs/destinations.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range TypeNames()[1:] {
+		if !strings.Contains(string(text), `"Type": "`+name+`"`) {
+			t.Errorf("docs/destinations.md has no entry of the type %s", name)
+		}
+	}
+}

@@ -33,6 +33,7 @@ func manual(t *testing.T) (text string, found []manualRow) {
 
 // manualTypes shortens the program's ranges to the types that the manual explains once.
 var manualTypes = strings.NewReplacer(
+	strings.Join(TypeNames(), ", "), "type",
 	"http://HOST:PORT, or for one with a password a reference to the whole address: "+aSecret, "proxy",
 	`an object such as {"X-Key": "file:hook-key"}, each value `+aSecret, "object of secrets",
 	`an object of at most 64 texts, such as {"class": "category"}`, "mapping",
