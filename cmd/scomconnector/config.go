@@ -101,7 +101,7 @@ wrong, it is listed and nothing is changed. Where FILE has a secret that secret 
 
 The test takes up to 30 seconds and pages nobody; reload and rollback make none. A rejected secret needs --force,
 unless the one in use is rejected too. An unreachable server needs another confirmation. "not tested" is normal where
-only an alert could prove delivery, as with PagerDuty, Teams, APEX AIOps and webhooks. To avoid a lockout, an account
+only an alert could prove delivery, as with pagers, webhooks and several chats. To avoid a lockout, an account
 is not tested after several failed logons: wait until the time that is printed, or add --force. A mistake that an
 earlier release accepted in the settings, such as severity == 'Fatal', causes only a warning.`,
 		Example: `  scomconnector config apply new.json --url https://scomc1:8085 --ca cluster-ca.crt --token-file operator-token`,

@@ -25,7 +25,9 @@ func newDestinationAddCommand() *cobra.Command {
 		Short: "add a destination on all nodes",
 		Long: `Asks for what is missing, shows what would be sent, asks for confirmation, tests the destination
 without paging anybody, and adds it. Secrets are typed without echo, or one is read from standard input with --yes;
-they are stored encrypted. TYPE is ` + human.List(settings.TypeNames(), "or") + `.
+they are stored encrypted. TYPE is one of these:
+
+` + strings.Join(settings.TypeNames(), " ") + `
 
 Without --filter, a pager gets a Filter for Critical alerts outside maintenance mode. With --yes, no test message is
 posted. If a value in a list contains a comma, write the list as JSON. To keep a secret in a file, give

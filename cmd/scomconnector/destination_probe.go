@@ -20,7 +20,7 @@ machine, posts a test event, and prints each result. Run it on the Primary or th
 need not be running.
 
 Exit code: 0 if the receiver has accepted a test event, 1 if a failure prevents delivery, 3 if nothing has
-failed but no test event was posted or accepted, as at Azure or under a rate limit.`,
+failed but no test event was posted or accepted, as at a log table or under a rate limit.`,
 		Example: `  scomconnector destination test ops`,
 	}
 	flags := cmd.Flags()

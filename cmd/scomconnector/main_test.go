@@ -223,8 +223,10 @@ var (
 	goOf  = regexp.MustCompile(`\(go[^,]+, \w+/\w+\)`)
 	until = regexp.MustCompile(`(until|expire on|certificate on) 20\d\d-\d\d-\d\d`) // the ends of certificates
 	// Keys and what they seal are new each time.
-	seal   = regexp.MustCompile(`sealed:[A-Za-z0-9_-]{100,}`)
-	ageKey = regexp.MustCompile(`age1[a-z0-9]{58}`)
+	seal = regexp.MustCompile(`sealed:[A-Za-z0-9_-]{100,}`)
+	// typeList keeps a new type of destination from changing a transcript.
+	typeList = regexp.MustCompile(`(?m)^lam webhook (.+\n)+`)
+	ageKey   = regexp.MustCompile(`age1[a-z0-9]{58}`)
 )
 
 func (s *machine) plain(text string) string {
@@ -236,6 +238,7 @@ func (s *machine) plain(text string) string {
 	if len(s.more) > 0 {
 		text = measured.ReplaceAllString(text, "{measured}")
 	}
+	text = typeList.ReplaceAllString(text, "{types}\n")
 	text = until.ReplaceAllString(text, "$1 {date}")
 	text = ageKey.ReplaceAllString(seal.ReplaceAllString(text, "sealed:{sealed}"), "age1{public}")
 	return goOf.ReplaceAllString(text, "({go}, {platform})")

@@ -31,7 +31,7 @@ A mute ends within 30 days. For one that returns each week, use MuteWindows in t
 		Example: `  scomconnector mute --host web01 --for 8h --comment "disk swap"
   scomconnector mute --host web01 --for 2h --at-end monitors --comment "patching"
   scomconnector mute --host sql07 --object "Orders (SALES)" --for 2d
-  scomconnector mute --alert "Logical Disk Free Space is low" --destination pagerduty --until 07:00
+  scomconnector mute --alert "Logical Disk Free Space is low" --destination pager --until 07:00
   scomconnector mute --alarms --from 22:00 --until 02:00 --comment "patching SCOM"`,
 	}
 	cmd.AddCommand(

@@ -32,8 +32,8 @@ Such a timer starts again. One run sends a pager at most 1,000 Acknowledged aler
 
 Exit code: 0 if it is delivered, 1 if not or not yet; with --open or --ended, 0 once the cluster has saved the request.`,
 		Example: `  scomconnector send 5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01
-  scomconnector send --open --destination servicenow
-  scomconnector send --ended --destination pagerduty`,
+  scomconnector send --open --destination tickets
+  scomconnector send --ended --destination pager`,
 	}
 	flags := cmd.Flags()
 	to := flags.String("destination", "", "`DESTINATION` where to send it; needed if the settings have several destinations")

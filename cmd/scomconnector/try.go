@@ -24,7 +24,7 @@ next automatic retry.
   scom          the SCOM servers that are down
 
 Exit code: 0 if it works, 1 if it fails or could not be retried.`,
-		Example: `  scomconnector try pagerduty`,
+		Example: `  scomconnector try pager`,
 	}
 	unlocked := cmd.Flags().Bool("unlocked",
 		false, "confirm that the account was unlocked, or its password corrected in the directory. "+

@@ -60,10 +60,16 @@ func TestTheManualHasEveryKeyWithItsRange(t *testing.T) {
 	for _, r := range found {
 		got = append(got, r.key+": "+r.accepted)
 	}
+	recipes, err := os.ReadFile("../../docs/destinations.md")
+	if err != nil {
+		t.Fatal(err)
+	}
 	slices.Sort(want)
 	slices.Sort(got)
 	for _, w := range want {
-		if !slices.Contains(got, w) {
+		name, _, _ := strings.Cut(strings.TrimPrefix(w, "Destinations[]."), ":")
+		isInRecipe := isKeyOfAType(w) && strings.Contains(string(recipes), `"`+name+`"`)
+		if !slices.Contains(got, w) && !isInRecipe {
 			t.Errorf("docs/settings.md lacks %s", w)
 		}
 	}

@@ -78,8 +78,8 @@ func (b *build) linuxPackage(ctx context.Context, kind string, entries []entry) 
 		License:    projectLicense,
 		MTime:      b.modTime,
 		NoGlobbing: true,
-		Description: summary + "\nSupports PagerDuty, ServiceNow, Alertmanager, Slack, Teams, Azure Monitor\n" +
-			"Logs and webhooks, and closes alerts in SCOM on request.\nRuns as one node, or as a cluster with automatic failover.",
+		Description: summary + "\nSupports pagers, chats, ticket systems, log tables and webhooks,\n" +
+			"and closes alerts in SCOM on request.\nRuns as one node, or as a cluster with automatic failover.",
 		Scripts: map[string]string{},
 		RPM:     map[string]string{"buildhost": "localhost", "summary": summary},
 	}

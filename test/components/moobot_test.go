@@ -21,6 +21,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"scomconnector/api"
+	"scomconnector/api/senders"
 	v1 "scomconnector/api/v1"
 )
 
@@ -76,6 +77,7 @@ func (c *counter) serve(t *testing.T, token string) string {
 	srv := httptest.NewServer(api.New(cfg, api.Deps{
 		Status: func() v1.Status { return v1.Status{} }, ReadinessProblems: func() []string { return nil }, IsLeader: func() bool { return false },
 		Gatherer: prometheus.NewRegistry(), HostNames: func() []string { return nil }, Log: hclog.NewNullLogger(), Closes: c,
+		Senders: senders.New("primary", func(alert.ID) bool { return true }, prometheus.NewRegistry()),
 	}))
 	t.Cleanup(srv.Close)
 	return srv.URL

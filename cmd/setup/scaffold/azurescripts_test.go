@@ -2,6 +2,7 @@ package scaffold
 
 import (
 	"bytes"
+	"encoding/json"
 	"io"
 	"os"
 	"os/exec"
@@ -93,7 +94,7 @@ func (s *site) run(dir, script, answer string) (out string, code int) {
 }
 
 // setUp runs setup.sh, copies the secret to the node, and returns the entry that it printed.
-func (s *site) setUp(dir string) settings.DestinationEntry {
+func (s *site) setUp(dir string) printedEntry {
 	s.t.Helper()
 	out, code := s.run(dir, "setup.sh", "")
 	secrets, _ := filepath.Glob(filepath.Join(dir, "azure-secret*"))
@@ -104,11 +105,19 @@ func (s *site) setUp(dir string) settings.DestinationEntry {
 	_, entry, _ := strings.Cut(out, `{"Name": "azure"`)
 	entry, _, _ = strings.Cut(entry, "},")
 	text := `{"ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "plain:x"}], "Destinations": [{"Name": "azure"` + entry + "}]}"
-	c, faults := settings.ParseCluster("f", []byte(text), settings.Options{Dir: s.node})
+	_, faults := settings.ParseCluster("f", []byte(text), settings.Options{Dir: s.node})
 	if len(faults) > 0 {
 		s.t.Fatalf("%v\n%s", faults, out)
 	}
-	return c.Destinations[0]
+	var printed struct{ Destinations []printedEntry }
+	s.must(json.Unmarshal([]byte(text), &printed))
+	return printed.Destinations[0]
+}
+
+// printedEntry has the keys of the entry that setup.sh prints.
+type printedEntry struct {
+	ClientID, RuleID string
+	ClientSecret     string // a reference
 }
 
 func (s *site) remove(dir string) (out string) {
@@ -121,17 +130,19 @@ func (s *site) remove(dir string) (out string) {
 }
 
 // delivers demands that a node with this entry may log on and send, and that its rows reach the table of the workspace.
-func (s *site) delivers(d settings.DestinationEntry, workspace string) {
+func (s *site) delivers(d printedEntry, workspace string) {
 	s.t.Helper()
 	t := s.tenant()
-	secret, err := d.ClientSecret.Resolve()
+	reference, err := settings.ParseSecret(d.ClientSecret, s.node)
 	s.must(err)
-	i := slices.IndexFunc(t.Apps, func(a aztest.Application) bool { return a.AppID == d.ClientId && slices.Contains(a.Secrets, secret) })
+	secret, err := reference.Resolve()
+	s.must(err)
+	i := slices.IndexFunc(t.Apps, func(a aztest.Application) bool { return a.AppID == d.ClientID && slices.Contains(a.Secrets, secret) })
 	if i < 0 {
 		s.t.Fatalf("the entry for %s cannot log on", workspace)
 	}
 	for _, r := range t.Roles {
-		if rule := t.Resources[r.Scope]; r.Principal == t.Apps[i].Principal && rule != nil && rule["properties"].(object)["immutableId"] == d.RuleId {
+		if rule := t.Resources[r.Scope]; r.Principal == t.Apps[i].Principal && rule != nil && rule["properties"].(object)["immutableId"] == d.RuleID {
 			if to := aztest.WorkspaceOf(rule); to != strings.ToLower(workspace) || t.Resources[to+"/tables/scomalerts_cl"] == nil {
 				s.t.Fatalf("the rows for %s go to %s, or its table is missing", workspace, to)
 			}
@@ -153,7 +164,7 @@ func TestEachWorkspaceHasItsOwnRuleAndApplication(t *testing.T) {
 	s := newSite(t)
 	long := strings.Repeat("contoso-monitor-", 3)
 	all := []string{workspaceIn("a", long+"1"), workspaceIn("a", long+"10"), workspaceIn("b", long+"1")}
-	var entries []settings.DestinationEntry
+	var entries []printedEntry
 	for _, w := range all {
 		entries = append(entries, s.setUp(s.scripts(w)))
 	}
@@ -193,7 +204,7 @@ func TestASiteWithTheOldNamesKeepsThem(t *testing.T) {
 	s.remove(s.scripts(trial))
 	s.delivers(entry, production)
 
-	if out := s.remove(s.scripts(production)); !strings.Contains(out, "az ad app delete --id "+entry.ClientId) {
+	if out := s.remove(s.scripts(production)); !strings.Contains(out, "az ad app delete --id "+entry.ClientID) {
 		t.Errorf("it does not say how to delete the shared application:\n%s", out)
 	}
 	s.holds(3, 2, 1)
