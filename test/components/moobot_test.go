@@ -23,6 +23,7 @@ import (
 	"scomconnector/api"
 	"scomconnector/api/senders"
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
 )
 
 // counter is a connector's real API whose cluster is made up: it takes what it is given, or refuses with err.

@@ -9,17 +9,18 @@ import (
 	"testing"
 
 	"scomconnector/poller/alert"
-	"scomconnector/publisher/chat"
 	"scomconnector/publisher/pagerduty"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/publisher/servicenow"
+	"scomconnector/publisher/slack"
+	"scomconnector/publisher/teams"
 	"scomconnector/test/rig"
 )
 
 func TestDoctorFindsAVendorsWrongKeyAndShowsPeopleNothing(t *testing.T) {
 	rig.Parallel(t)
 	const right, wrong = "simulatedRoutingKey0123456789abc", "wrongWrongWrongWrongWrongWrong00"
-	pager, slack, teams := publishertest.NewPagerDuty(right), publishertest.NewSlack(), publishertest.NewTeams()
+	pager, channel, workflow := publishertest.NewPagerDuty(right), publishertest.NewSlack(), publishertest.NewTeams()
 	now := publishertest.NewServiceNow(publishertest.ServiceNowAccess{LoggedOn: func(r *http.Request) bool { return r.Header.Get("x-sn-apikey") == right }})
 	vendors := []struct {
 		name, key, right, wrong string
@@ -28,8 +29,8 @@ func TestDoctorFindsAVendorsWrongKeyAndShowsPeopleNothing(t *testing.T) {
 	}{
 		{"pagerduty", "RoutingKey", right, wrong, pager.Receiver, pagerduty.CauseKey},
 		{"servicenow", "ApiKey", right, wrong, now.Receiver, servicenow.CauseLogOn},
-		{"slack", "UrlSecret", publishertest.SlackPath, "/services/T1/B1/" + wrong, slack.Receiver, slack.CauseAddress},
-		{"teams", "UrlSecret", publishertest.TeamsPath + publishertest.TeamsQuery, publishertest.TeamsPath + "?sig=" + wrong, teams.Receiver, teams.CauseAccess},
+		{"slack", "UrlSecret", publishertest.SlackPath, "/services/T1/B1/" + wrong, channel.Receiver, slack.CauseAddress},
+		{"teams", "UrlSecret", publishertest.TeamsPath + publishertest.TeamsQuery, publishertest.TeamsPath + "?sig=" + wrong, workflow.Receiver, teams.CauseAccess},
 	}
 	entries := ""
 	for _, v := range vendors {
@@ -51,7 +52,7 @@ func TestDoctorFindsAVendorsWrongKeyAndShowsPeopleNothing(t *testing.T) {
 		p.WriteFile(filepath.Join(dir, v.name), v.right+"\n")
 	}
 	code, out := doctor()
-	if seen := len(pager.Incidents()) + len(now.Alerts()) + len(slack.Received()) + len(teams.Received()); code != 0 || seen > 0 {
+	if seen := len(pager.Incidents()) + len(now.Alerts()) + len(channel.Received()) + len(workflow.Received()); code != 0 || seen > 0 {
 		t.Errorf("got the exit code %d and %d events that people see, want neither:\n%s", code, seen, out)
 	}
 	for _, v := range vendors {
