@@ -29,8 +29,10 @@ func TestAShortenedTextHidesThePathsOfDestinationsAndKeepsThem(t *testing.T) {
 		return c
 	}
 	edited := apply(`"Pages": false`, `"Pages": true`)
-	if a := edited.Destinations[0]; a.Url != "https://hook/KEY1" || !strings.Contains(a.value(publisher.Key{Name: "CloseUrl"}).text, "KEY2") || len(edited.InvalidValues()) > 0 {
-		t.Errorf("after another edit: got %s and %s, %v", a.Url, a.value(publisher.Key{Name: "CloseUrl"}).text, edited.InvalidValues())
+	a := edited.Destinations[0]
+	closeURL := a.value(publisher.Key{Name: "CloseUrl"}).text
+	if a.Url != "https://hook/KEY1" || !strings.Contains(closeURL, "KEY2") || len(edited.InvalidValues()) > 0 {
+		t.Errorf("after another edit: got %s and %s, %v", a.Url, closeURL, edited.InvalidValues())
 	}
 	moved := apply("hooks.slack.com", "elsewhere")
 	if strings.Contains(moved.Destinations[1].Url, "KEY") || !slices.ContainsFunc(moved.InvalidValues(), Fault.IsAboutMask) {

@@ -24,7 +24,8 @@ func TestASecretNeverPrintsItself(t *testing.T) {
 	}
 	for _, shown := range []string{
 		fmt.Sprint(s), fmt.Sprintf("%v %+v %#v %s %q %x %d", s, s, s, s, s, s, s), fmt.Sprintf("%v %+v %#v", o, o, o),
-		fmt.Sprintf("%+v %#v", &o, &o), fmt.Sprintf("%v", []Secret{s}), fmt.Sprintf("%+v", SecretRef{Key: "k", Line: 1, Secret: s}), string(asJSON), s.String(), s.GoString(),
+		fmt.Sprintf("%+v %#v", &o, &o), fmt.Sprintf("%v", []Secret{s}), fmt.Sprintf("%+v", SecretRef{Key: "k", Line: 1, Secret: s}),
+		string(asJSON), s.String(), s.GoString(),
 	} {
 		if strings.Contains(shown, text) || strings.Contains(shown, fmt.Sprintf("%x", text)) {
 			t.Errorf("printed: %s", shown)
