@@ -260,6 +260,7 @@ func TestInitAsksOnATerminalForWhatIsMissing(t *testing.T) {
 		t.Error("there is a witness that nobody asked for")
 	}
 	questions, _, _ := strings.Cut(out.String(), "Made in")
+	questions = strings.Replace(questions, strings.Join(settings.TypeNames()[1:], ", "), "{types}", 1)
 	golden(t, "questions.txt", questions+"\n")
 }
 
