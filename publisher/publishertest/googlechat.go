@@ -71,6 +71,12 @@ func (g *GoogleChat) Messages() []Message {
 	return all
 }
 
+// ReadGoogleChatPost validates a request's body, and returns the message that it would show.
+func ReadGoogleChatPost(body []byte) (Message, error) {
+	post, err := parseGoogleChatPost(nil, body)
+	return renderGoogleChatText(post.Text), err
+}
+
 func (g *GoogleChat) checkAccess(r *http.Request) (int, string) {
 	query := r.URL.Query()
 	switch {

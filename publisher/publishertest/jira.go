@@ -75,7 +75,7 @@ func (j *Jira) checkAccess(r *http.Request) (int, string) {
 	switch {
 	case hasScheme && !jiraKeyFormat.MatchString(key):
 		return http.StatusUnprocessableEntity, "The key has the wrong format"
-	case !hasScheme, key != JiraKey:
+	case !hasScheme, key != j.acceptedKey():
 		return http.StatusUnauthorized, "Authentication failed"
 	case postsOtherThanJSON(r):
 		return http.StatusUnsupportedMediaType, "The content type is not supported"
@@ -83,6 +83,12 @@ func (j *Jira) checkAccess(r *http.Request) (int, string) {
 		return http.StatusTooManyRequests, "Too many requests"
 	}
 	return 0, ""
+}
+
+func (j *Jira) acceptedKey() string {
+	j.stateMu.Lock()
+	defer j.stateMu.Unlock()
+	return cmp.Or(j.setup.Key, JiraKey)
 }
 
 func (j *Jira) scan(body []byte) ([]scannedEvent, error) {

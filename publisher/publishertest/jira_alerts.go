@@ -35,8 +35,9 @@ const (
 	JiraDisabled    = "the integration is turned off"
 )
 
-// JiraSetup configures how requests are processed.
+// JiraSetup configures how requests are accepted and processed.
 type JiraSetup struct {
+	Key   string        // the only API key that is accepted; empty means JiraKey
 	Delay time.Duration // between the response and the effect; 0 means JiraDelay
 	// CreateLag delays creates further, so that a close can overtake its create. Jira's API
 	// reference promises no order.

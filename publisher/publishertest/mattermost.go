@@ -2,6 +2,7 @@ package publishertest
 
 import (
 	"encoding/json"
+	"fmt"
 	"html"
 	"io"
 	"net/http"
@@ -41,6 +42,20 @@ func (m *Mattermost) Messages() []Message {
 		all = append(all, renderMattermostPosts(text, event.At)...)
 	}
 	return all
+}
+
+// ReadMattermostPost validates a request's body, and returns the message that it would show. A text
+// that Mattermost would split is an error.
+func ReadMattermostPost(body []byte) (Message, error) {
+	text, err := parseMattermostPost(body)
+	if err != nil {
+		return Message{}, err
+	}
+	posts := renderMattermostPosts(text, time.Time{})
+	if len(posts) > 1 {
+		return Message{}, fmt.Errorf("the text is split into %d posts", len(posts))
+	}
+	return posts[0], nil
 }
 
 // checkAccess rejects a wrong secret with 400, the same status as for an invalid body.

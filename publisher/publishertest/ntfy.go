@@ -64,7 +64,7 @@ func (n *Ntfy) Notifications() []Notification {
 	var all []Notification
 	for _, event := range n.Received() {
 		path, _, _ := strings.Cut(event.Target, "?")
-		notification, _ := readNotification(path, event.Body) // scanAt has accepted it
+		notification, _ := ReadNotification(path, event.Body) // scanAt has accepted it
 		notification.At = event.At
 		all = append(all, notification)
 	}
@@ -114,7 +114,7 @@ func (n *Ntfy) allowMessage() bool {
 func (n *Ntfy) scan(body []byte) ([]scannedEvent, error) { return n.scanAt(&url.URL{Path: "/"}, body) }
 
 func (n *Ntfy) scanAt(target *url.URL, body []byte) ([]scannedEvent, error) {
-	if _, err := readNotification(target.EscapedPath(), body); err != nil {
+	if _, err := ReadNotification(target.EscapedPath(), body); err != nil {
 		return nil, err
 	}
 	if !n.allowMessage() {
@@ -125,9 +125,9 @@ func (n *Ntfy) scanAt(target *url.URL, body []byte) ([]scannedEvent, error) {
 
 var ntfyTopic = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
 
-// readNotification parses and validates a request, ignoring unknown fields. At a topic's own path,
+// ReadNotification parses and validates a request, ignoring unknown fields. At a topic's own path,
 // the whole body is the message's text, even if it is JSON.
-func readNotification(path string, body []byte) (Notification, error) {
+func ReadNotification(path string, body []byte) (Notification, error) {
 	var n Notification
 	switch topic := strings.TrimPrefix(path, "/"); {
 	case ntfyTopic.MatchString(topic):
