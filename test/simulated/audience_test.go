@@ -8,35 +8,22 @@ import (
 	"scomconnector/poller/scom/scomtest"
 )
 
-// These entries are webhooks that people read: a ticket system that can only create tickets, two
-// chats, and a pager that shows each end as a message.
-const (
-	incidentTableEntry = `{"Name": "tickets", "Type": "webhook", "Url": "https://contoso.service-now.com/api/now/table/incident",
-		"Body": "object", "FirstStart": "now", "CloseUrl": "none", "Filter": "severity == 'Error'",
-		"Mapping": {"correlation_id": "event.signature", "short_description": "event.title"}}`
-	googleChatEntry = `{"Name": "google-chat", "Type": "webhook", "Url": "https://chat.googleapis.com",
-		"UrlSecret": "file:google-chat-address",
-		"Body": "object", "Changes": "open-close", "FirstStart": "now", "MaxRequestsPerMinute": 50,
-		"Mapping": {"thread.threadKey": "event.signature",
-			"text": "(closed ? 'Closed' : 'Open') + ': \u0060' + replace(replace(event.title, '\u0060', '´'), '<', '‹') + '\u0060 ' + event.link"}}`
-	mattermostEntry = `{"Name": "mattermost", "Type": "webhook", "Url": "https://mattermost.contoso.com",
-		"UrlSecret": "file:mattermost-address", "Body": "object", "Changes": "open-close", "FirstStart": "now",
-		"Mapping": {"key": "event.signature",
-			"text": "(closed ? 'Closed' : 'Open') + ': \u0060' + replace(event.title, '\u0060', '´') + '\u0060 ' + event.link"}}`
-	ntfyEntry = `{"Name": "ntfy", "Type": "webhook", "Url": "https://ntfy.contoso.com/",
-		"Headers": {"Authorization": "file:ntfy-token"}, "Body": "object",
-		"Pages": true, "MaxRequestsPerMinute": 12, "Filter": "severity == 'Error' and !inMaintenance",
-		"Mapping": {"topic": "'scom'", "key": "event.signature", "title": "(closed ? 'Closed: ' : '') + event.title",
-			"click": "event.link", "priority": "closed ? 2 : event.severity >= 3 ? 5 : 3",
-			"message": "closed or description == '' ? event.title : join(split(description, '')[:500])"}}`
-)
+// incidentTableEntry is a ticket system that can only create tickets.
+const incidentTableEntry = `{"Name": "tickets", "Type": "webhook", "Url": "https://contoso.service-now.com/api/now/table/incident",
+	"Body": "object", "FirstStart": "now", "CloseUrl": "none", "Filter": "severity == 'Error'",
+	"Mapping": {"correlation_id": "event.signature", "short_description": "event.title"}}`
+
+// entriesThatShowEnds returns the webhooks for two chats and for a pager that shows each end as a
+// message, and that pager's own type.
+func entriesThatShowEnds(t *testing.T) []recipe {
+	return []recipe{pastedRecipe(t, "google-chat"), pastedRecipe(t, "mattermost"), pastedRecipe(t, "ntfy"), printedRecipe(t, "ntfy")}
+}
 
 // atEachEntry runs f in a world of its own for each entry.
-func atEachEntry(t *testing.T, entries []string, f func(v *vendorSite)) {
+func atEachEntry(t *testing.T, entries []recipe, f func(v *vendorSite)) {
 	t.Parallel()
-	for _, entry := range entries {
-		r := parseRecipes(t, "["+entry+"]")[0]
-		t.Run(r.text("Name"), func(t *testing.T) { withRecipe(t, r, site{}, f) })
+	for _, r := range entries {
+		t.Run(r.text("Name")+" as "+r.text("Type"), func(t *testing.T) { withRecipe(t, r, site{}, f) })
 	}
 }
 
@@ -62,7 +49,7 @@ func (v *vendorSite) raiseOlder() (id string) {
 }
 
 func TestTidyingUpAlertsOpensNothingAtAWebhookThatPeopleRead(t *testing.T) {
-	atEachEntry(t, []string{incidentTableEntry, googleChatEntry, mattermostEntry, ntfyEntry}, func(v *vendorSite) {
+	atEachEntry(t, append(entriesThatShowEnds(t), parseRecipes(t, "["+incidentTableEntry+"]")...), func(v *vendorSite) {
 		v.group.SetState(v.raiseOlder(), 249, onCall)
 		v.wantEvents("the acknowledgement of an older alert", 0)
 		v.group.SetState(v.raiseOlder(), 254, onCall)
@@ -80,10 +67,8 @@ func TestTidyingUpAlertsOpensNothingAtAWebhookThatPeopleRead(t *testing.T) {
 	})
 }
 
-var entriesThatShowEnds = []string{googleChatEntry, mattermostEntry, ntfyEntry}
-
 func TestPeopleReadNoCloseOfAMutedAlertAfterARestart(t *testing.T) {
-	atEachEntry(t, entriesThatShowEnds, func(v *vendorSite) {
+	atEachEntry(t, entriesThatShowEnds(t), func(v *vendorSite) {
 		sent := v.group.Raise(diskFull)
 		v.wantEvents("an alert before the mute", 1)
 
@@ -104,7 +89,7 @@ func TestPeopleReadNoCloseOfAMutedAlertAfterARestart(t *testing.T) {
 }
 
 func TestPeopleReadNoCloseOfAnOlderAlert(t *testing.T) {
-	atEachEntry(t, entriesThatShowEnds, func(v *vendorSite) {
+	atEachEntry(t, entriesThatShowEnds(t), func(v *vendorSite) {
 		id := v.raiseOlder()
 		v.group.SetState(id, 254, onCall)
 		v.wantEvents("the resolve", 0)
@@ -114,7 +99,7 @@ func TestPeopleReadNoCloseOfAnOlderAlert(t *testing.T) {
 }
 
 func TestAPagerThatShowsEndsGetsOnlyOneForEachPage(t *testing.T) {
-	atEachEntry(t, []string{ntfyEntry}, func(v *vendorSite) {
+	atEachEntry(t, []recipe{pastedRecipe(t, "ntfy"), printedRecipe(t, "ntfy")}, func(v *vendorSite) {
 		warning := diskFull
 		warning.Severity = scomtest.Warning
 		inMaintenance := diskFull

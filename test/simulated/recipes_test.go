@@ -2,6 +2,7 @@ package simulated
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -13,10 +14,13 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher"
 	"scomconnector/publisher/chat"
 	"scomconnector/publisher/pagerduty"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/publisher/servicenow"
+	"scomconnector/publisher/slack"
+	"scomconnector/publisher/teams"
 	"scomconnector/test/rig"
 	"scomconnector/test/testmain"
 )
@@ -64,7 +68,10 @@ const (
 	everyVersion   = "0, 0, 0, 249, 254, 255, 255, 0, 255"
 	serviceNowLife = "open, open, open, open, closed, closed, closed, open, closed"
 	chatLife       = "New, New, New, New, New, New Closed, New Closed, New Closed New, New Closed New Closed"
+	jiraLife       = "open, open, open, open, closed, closed, closed, closed open, closed closed"
 )
+
+var ntfyLife = strings.NewReplacer("N", "priority-5", "C", "priority-2").Replace("N, N, N, N, N C, N C, N C, N C N, N C N C")
 
 func TestEachPrintedEntryCarriesAnAlertThroughItsLife(t *testing.T) {
 	testmain.SkipUnlessReal(t)
@@ -74,12 +81,9 @@ func TestEachPrintedEntryCarriesAnAlertThroughItsLife(t *testing.T) {
 		"chat":       "0, 0, 0, 0, 0, 255, 255, 0, 255",
 		"tickets":    "1:open, 1:open, 1:open, 1:open, 1:open, 2:close, 2:close, 3:open, 4:close",
 		"pagerduty":  "triggered, triggered, triggered, triggered, resolved, resolved, resolved, resolved triggered, resolved resolved",
-		"servicenow": serviceNowLife, "slack": chatLife, "teams": chatLife,
+		"servicenow": serviceNowLife, "slack": chatLife, "teams": chatLife, "google-chat": chatLife, "mattermost": chatLife,
 		"events": everyVersion, "now": serviceNowLife,
-		"jira":        "open, open, open, open, closed, closed, closed, closed open, closed closed",
-		"ntfy":        strings.NewReplacer("N", "priority-5", "C", "priority-2").Replace("N, N, N, N, N C, N C, N C, N C N, N C N C"),
-		"google-chat": strings.ReplaceAll(chatLife, "New", "Open"),
-		"mattermost":  strings.ReplaceAll(chatLife, "New", "Open"),
+		"jira": jiraLife, "ntfy": ntfyLife,
 	}
 	for _, r := range printedRecipes(t) {
 		if r["Type"] == "alertmanager" { // see withAlertmanager
@@ -103,7 +107,7 @@ func TestTheWebhookRecipesOfTheSecondReleaseWorkAsBefore(t *testing.T) {
 		"servicenow": "open, open, open, open, open, closed, closed, open, closed", // as a webhook, it does not end at Resolved
 		"slack":      strings.Join(messages, ", "), "teams": strings.Join(messages, ", "),
 	}
-	for _, r := range releasedRecipes(t) {
+	for _, r := range releasedRecipes(t, "8674215") {
 		t.Run(r.text("Name"), func(t *testing.T) {
 			withRecipe(t, r, site{}, func(v *vendorSite) { v.live(lives[r.text("Name")]) })
 		})
@@ -216,8 +220,23 @@ func TestAChatNamesEachChangeOfState(t *testing.T) {
 	})
 }
 
+func TestAChatNamesARiseAndARulesNewFault(t *testing.T) {
+	atEachEntry(t, []recipe{reminding(t, "google-chat", 2), reminding(t, "mattermost", 2)}, func(v *vendorSite) {
+		warning := diskFull
+		warning.Severity = scomtest.Warning
+		id := v.group.Raise(warning)
+		v.sees("the raise", "New")
+		v.group.Update(id, "System", func(a *scomtest.Alert) { a.Severity = scomtest.Error })
+		v.sees("the rise", "New Escalated")
+		v.pass(3 * time.Minute)
+		v.group.Repeat(id)
+		v.sees("a repeat after a pause", "New Escalated Again")
+	})
+}
+
 func TestAChatIsToldOfAStormWithin90Seconds(t *testing.T) {
-	atEach(t, []string{"slack", "teams"}, site{}, func(v *vendorSite, _ string) {
+	maxMessages := map[string]int{"slack": 16, "teams": 16, "google-chat": 50, "mattermost": 20}
+	atEach(t, slices.Sorted(maps.Keys(maxMessages)), site{}, func(v *vendorSite, name string) {
 		v.group.Raise(diskFull) // so that the storm waits for the rate limit
 		v.pass(2 * time.Second)
 		var ids []string
@@ -235,7 +254,7 @@ func TestAChatIsToldOfAStormWithin90Seconds(t *testing.T) {
 				return !strings.Contains(line, " "+word+": Health Service Heartbeat Failure on srv0")
 			})
 			unlinked := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return slices.Contains(links, linkTo(id)) })
-			if len(lines) != len(ids) || len(unlinked) > 0 || len(v.messages()) > 16 {
+			if len(lines) != len(ids) || len(unlinked) > 0 || len(v.messages()) > maxMessages[name] {
 				v.t.Fatalf("%d of %d alerts are told as %s in %d messages, and %d have no link", len(lines), len(ids), word, len(v.messages()), len(unlinked))
 			}
 			for _, id := range ids {
@@ -271,12 +290,16 @@ func TestWithAWrongKeyAlertsWaitAndNothingElseIsSent(t *testing.T) {
 		cause      alert.Cause
 		seen       string // not for a chat, which may get both in one message
 	}{
-		"pagerduty":  {"pagerduty-key", secret, pagerduty.CauseKey, "triggered"},
-		"servicenow": {"servicenow-key", secret, servicenow.CauseLogOn, "open"},
-		"slack":      {"slack-address", "/services/T1/B1/" + secret, slack.CauseAddress, ""},
-		"teams":      {"teams-address", publishertest.TeamsPath + "?sig=" + secret, teams.CauseAccess, ""},
+		"pagerduty":   {"pagerduty-key", secret, pagerduty.CauseKey, "triggered"},
+		"servicenow":  {"servicenow-key", secret, servicenow.CauseLogOn, "open"},
+		"slack":       {"slack-address", "/services/T1/B1/" + secret, slack.CauseAddress, ""},
+		"teams":       {"teams-address", publishertest.TeamsPath + "?sig=" + secret, teams.CauseAccess, ""},
+		"jira":        {"jira-key", secret, publisher.CauseAPIKey, "open"},
+		"ntfy":        {"ntfy-token", secret, publisher.CauseAPIKey, "priority-5"},
+		"google-chat": {"google-chat-address", publishertest.GoogleChatPath + secret, chat.CauseAddress, ""},
+		"mattermost":  {"mattermost-address", "/hooks/" + secret, chat.CauseAddress, ""},
 	}
-	atEach(t, vendors, site{settings: `"OutageAlertAfter": 30,`}, func(v *vendorSite, name string) {
+	atEach(t, slices.Sorted(maps.Keys(wrong)), site{settings: `"OutageAlertAfter": 30,`}, func(v *vendorSite, name string) {
 		c := wrong[name]
 		rig.WriteSecret(v.t, filepath.Join(v.home, "primary"), c.file, c.text)
 		v.pass(time.Minute)
@@ -288,7 +311,7 @@ func TestWithAWrongKeyAlertsWaitAndNothingElseIsSent(t *testing.T) {
 		v.pass(3 * time.Minute)
 		s := v.status("primary")
 		level := v1.Degraded
-		if name == "pagerduty" {
+		if slices.Contains(pagers, name) {
 			level = v1.Stopped
 		}
 		if s.Verdict.Level != level || !wordingtest.HasAction(s.Verdict.Do, c.cause) || s.Parked.Count+s.SetAside.Count > 0 {
@@ -311,6 +334,20 @@ func TestWithAWrongKeyAlertsWaitAndNothingElseIsSent(t *testing.T) {
 			v.t.Errorf("got %d events for 2 alerts", n)
 		}
 		v.awaitLevel(v1.OK)
+	})
+}
+
+func TestAPagersWrongURLIsRedAndNamedAsTheCause(t *testing.T) {
+	atEach(t, pagingTypes, site{settings: `"OutageAlertAfter": 30,`}, func(v *vendorSite, _ string) {
+		v.server.SetFaults(publishertest.Faults{Status: http.StatusNotFound})
+		v.group.Raise(diskFull)
+		v.pass(2 * time.Minute)
+		if verdict := v.expectLevel("after the alert", v1.Stopped); !strings.Contains(verdict.Do, "check Url of this destination") {
+			v.t.Errorf("got %+v, want the advice to check Url", verdict)
+		}
+		v.server.SetFaults(publishertest.Faults{})
+		v.pass(time.Minute)
+		v.expectPages("the repair", 1)
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"os"
@@ -52,8 +53,9 @@ func syncBackRecipe(t *testing.T, typeName string) recipe {
 	return parseRecipes(t, "["+rig.SyncBackEntry(t, typeName)+"]")[0]
 }
 
-func printedRecipe(t *testing.T, name string) recipe {
-	all := printedRecipes(t)
+func printedRecipe(t *testing.T, name string) recipe { return findRecipe(printedRecipes(t), name) }
+
+func findRecipe(all []recipe, name string) recipe {
 	return all[slices.IndexFunc(all, func(r recipe) bool { return r["Name"] == name })]
 }
 
@@ -67,16 +69,24 @@ var recipeSecrets = map[string]string{
 	"hook-key": "simulated-hook-key", "apex-key": "simulated-apex-key", "azure-secret": "simulated-azure-secret",
 	"pagerduty-key": "simulatedRoutingKey0123456789abc", "servicenow-key": "simulated-now-key", "servicenow-password": "simulated-now-password",
 	"client-secret": "simulated+client/secret", "pagerduty-api-key": "simulated-rest-key",
-	"jira-key": "GenieKey " + publishertest.JiraKey, "ntfy-token": "Bearer " + ntfyToken,
-	"google-chat-address": "https://" + vendorHost + publishertest.GoogleChatPath + publishertest.GoogleChatReplies,
+	"jira-key": publishertest.JiraKey, "ntfy-token": ntfyToken,
+	"google-chat-address": "https://" + vendorHost + publishertest.GoogleChatPath,
 	"mattermost-address":  "https://" + vendorHost + publishertest.MattermostPath,
 	"slack-address":       "https://" + vendorHost + publishertest.SlackPath,
 	"teams-address":       "https://" + vendorHost + publishertest.TeamsPath + publishertest.TeamsQuery,
 }
 
+// pastedSecrets replace recipeSecrets for a webhook, which needs the whole header or query.
+var pastedSecrets = map[string]string{
+	"jira-key":            "GenieKey " + publishertest.JiraKey,
+	"ntfy-token":          "Bearer " + ntfyToken,
+	"google-chat-address": recipeSecrets["google-chat-address"] + publishertest.GoogleChatReplies,
+}
+
 // vendorSite is a world with one recipe, and the stand-in that the recipe's Name stands for.
 type vendorSite struct {
 	*world
+	entry    string        // the recipe's text in the settings
 	hold     time.Duration // its HoldSeconds
 	server   *publishertest.Receiver
 	pager    *publishertest.PagerDuty
@@ -87,23 +97,12 @@ type vendorSite struct {
 	messages func() []publishertest.Message
 }
 
-// withRecipe changes nothing in the entry but the server's name, and adds the stand-in's certificate.
-func withRecipe(t *testing.T, r recipe, s site, f func(v *vendorSite)) {
-	cert, err := publishertest.SelfSigned(publishertest.LeafOptions{
-		Hosts:     []string{vendorHost},
-		NotBefore: time.Unix(0, 0),
-		NotAfter:  time.Now().AddDate(1, 0, 0),
-	})
-	address, badURL := url.Parse(r.text("Url"))
-	if err != nil || badURL != nil {
-		t.Fatal(err, badURL)
-	}
-	s.home = t.TempDir()
-	for _, id := range []string{"primary", "secondary"} {
-		for name, secret := range recipeSecrets {
-			rig.WriteSecret(t, filepath.Join(s.home, id), name, secret)
-		}
-		rig.WriteSecret(t, filepath.Join(s.home, id), "vendor.crt", string(cert.CertPEM))
+// atVendorHost changes nothing in the entry but the server's name, adds the stand-in's certificate,
+// and returns the entry's text.
+func (r recipe) atVendorHost(t *testing.T) string {
+	address, err := url.Parse(r.text("Url"))
+	if err != nil {
+		t.Fatal(err)
 	}
 	if r["Type"] != nil {
 		r["Url"], r["CaFile"] = "https://"+vendorHost+address.Path, "vendor.crt"
@@ -118,10 +117,35 @@ func withRecipe(t *testing.T, r recipe, s site, f func(v *vendorSite)) {
 		r["TokenUrl"] = "https://" + vendorHost + "/token"
 	}
 	entry, _ := json.Marshal(r) // it was read from JSON
+	return string(entry)
+}
+
+// withRecipe runs f in a world that has the entry and its stand-in.
+func withRecipe(t *testing.T, r recipe, s site, f func(v *vendorSite)) {
+	cert, err := publishertest.SelfSigned(publishertest.LeafOptions{
+		Hosts:     []string{vendorHost},
+		NotBefore: time.Unix(0, 0),
+		NotAfter:  time.Now().AddDate(1, 0, 0),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	secrets := maps.Clone(recipeSecrets)
+	if r["Type"] == "webhook" {
+		maps.Copy(secrets, pastedSecrets)
+	}
+	s.home = t.TempDir()
+	for _, id := range []string{"primary", "secondary"} {
+		for name, secret := range secrets {
+			rig.WriteSecret(t, filepath.Join(s.home, id), name, secret)
+		}
+		rig.WriteSecret(t, filepath.Join(s.home, id), "vendor.crt", string(cert.CertPEM))
+	}
+	entry := r.atVendorHost(t)
 	s.settings += fmt.Sprintf(`%s "Destinations": [%s],`, quick, entry)
 	inWorld(t, s, func(w *world) {
 		seconds, _ := r["HoldSeconds"].(float64)
-		v := &vendorSite{world: w, hold: time.Duration(seconds) * time.Second}
+		v := &vendorSite{world: w, entry: entry, hold: time.Duration(seconds) * time.Second}
 		v.standIn(r)
 		ln, err := w.net.Listen(vendorHost + ":443")
 		if err != nil {
@@ -245,10 +269,16 @@ func (v *vendorSite) sees(after, want string) {
 	}
 }
 
-func releasedRecipes(t *testing.T) []recipe {
-	text, err := os.ReadFile("testdata/recipes-8674215.jsonc")
+// releasedRecipes are the webhook recipes in the manual of an earlier commit.
+func releasedRecipes(t *testing.T, commit string) []recipe {
+	text, err := os.ReadFile("testdata/recipes-" + commit + ".jsonc")
 	if err != nil {
 		t.Fatal(err)
 	}
 	return parseRecipes(t, string(text))
+}
+
+// pastedRecipe is the webhook that the manual printed before this receiver had a type of its own.
+func pastedRecipe(t *testing.T, name string) recipe {
+	return findRecipe(releasedRecipes(t, "55f3450"), name)
 }

@@ -21,12 +21,12 @@ type largeAccount struct {
 	*world
 	pager    *publishertest.PagerDuty
 	services []*publishertest.PagerService
-	open     []string // oldest first; the nth belongs to team n % teams
+	open     []string // oldest first; the nth belongs to team n % teamCount
 	resolves int
 	crashed  time.Time
 }
 
-const teams = 5
+const teamCount = 5
 
 func routingKeyOf(team int) string { return fmt.Sprintf("simulatedRoutingKey%013d", team) }
 
@@ -36,7 +36,7 @@ func TestSyncBackOnALargeAccount(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	ours, others := testmain.Size(500, 2000), testmain.Size(5000, 20_000)
 	var entries []string
-	for team := range teams {
+	for team := range teamCount {
 		entries = append(entries, fmt.Sprintf(`{"Name": "team%d", "Type": "pagerduty", "Url": "http://pagerduty:80", "Filter": "name == 'Team %[1]d'",
 			"RoutingKey": "plain:%s", "ApiKey": "plain:shared", "SyncBack": ["close", "acknowledge", "ticket"]}`, team, routingKeyOf(team)))
 	}
@@ -75,7 +75,7 @@ func TestSyncBackOnALargeAccount(t *testing.T) {
 func openLargeAccount(w *world, ours, others int) *largeAccount {
 	a := &largeAccount{world: w, pager: publishertest.NewPagerDuty(routingKeyOf(0))}
 	a.services = append(a.services, a.pager.PagerService)
-	for team := 1; team < teams; team++ {
+	for team := 1; team < teamCount; team++ {
 		a.services = append(a.services, a.pager.AddService(routingKeyOf(team)))
 	}
 	a.pager.Configure(publishertest.PagerSetup{APIKey: "shared"})
@@ -89,7 +89,7 @@ func openLargeAccount(w *world, ours, others int) *largeAccount {
 	w.pass(20 * time.Second) // a pager gets what changes after its start
 	for n := range ours {
 		raised := diskFull
-		raised.Name = fmt.Sprint("Team ", n%teams)
+		raised.Name = fmt.Sprint("Team ", n%teamCount)
 		a.open = append(a.open, w.group.Raise(raised))
 		a.pager.AddOtherTeamIncidents(others / ours)
 		w.pass(150 * time.Millisecond) // within each service's limit of events
@@ -111,7 +111,7 @@ func (a *largeAccount) resolveUntil(done func() bool) (took []time.Duration) {
 	for second := 0; resolving || len(waiting) > 0; second++ {
 		if resolving = resolving && !done(); resolving && second%7 == 0 {
 			id := a.open[a.resolves]
-			if len(a.services[a.resolves%teams].Resolve(group+"::"+id, responder)) != 1 {
+			if len(a.services[a.resolves%teamCount].Resolve(group+"::"+id, responder)) != 1 {
 				a.t.Fatalf("%s has no open incident", id)
 			}
 			waiting[id], a.resolves = time.Now(), a.resolves+1
@@ -144,7 +144,7 @@ func (a *largeAccount) allCompared() bool {
 			return false
 		}
 	}
-	return len(all) == teams
+	return len(all) == teamCount
 }
 
 func (a *largeAccount) report(when string, took []time.Duration, start time.Time, readsBefore int) {

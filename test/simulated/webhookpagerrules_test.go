@@ -12,7 +12,7 @@ import (
 	"scomconnector/test/testmain"
 )
 
-var pagingWebhooks = []string{"jira", "ntfy"}
+var pagingTypes = []string{"jira", "ntfy"}
 
 // pages counts the alerts at Jira, or the loud messages at ntfy.
 func (v *vendorSite) pages() int {
@@ -30,8 +30,8 @@ func (v *vendorSite) expectPages(after string, want int) {
 	}
 }
 
-func TestAPagingWebhookPagesNeitherForAnEditOfAnOlderAlertNorForAResolvedOne(t *testing.T) {
-	atEach(t, pagingWebhooks, site{}, func(v *vendorSite, _ string) {
+func TestJiraAndNtfyPageNeitherForAnEditOfAnOlderAlertNorForAResolvedOne(t *testing.T) {
+	atEach(t, pagingTypes, site{}, func(v *vendorSite, _ string) {
 		resolved := diskFull
 		resolved.ResolutionState = 254
 		v.group.Raise(resolved)
@@ -48,7 +48,7 @@ func TestAPagingWebhookPagesNeitherForAnEditOfAnOlderAlertNorForAResolvedOne(t *
 	})
 }
 
-func TestAPagingWebhookIsSentEachRiseAndNoFall(t *testing.T) {
+func TestNtfyIsSentEachRiseAndNoFall(t *testing.T) {
 	withRecipe(t, printedRecipe(t, "ntfy"), site{}, func(v *vendorSite) {
 		id := v.group.Raise(diskFull)
 		v.sees("the raise", "priority-5")
@@ -59,8 +59,8 @@ func TestAPagingWebhookIsSentEachRiseAndNoFall(t *testing.T) {
 	})
 }
 
-func TestAPagingWebhookGetsNoRulesAlertAtTheEndOfAMuteWithMonitors(t *testing.T) {
-	atEach(t, pagingWebhooks, site{}, func(v *vendorSite, _ string) {
+func TestJiraAndNtfyGetNoRulesAlertAtTheEndOfAMuteWithMonitors(t *testing.T) {
+	atEach(t, pagingTypes, site{}, func(v *vendorSite, _ string) {
 		mute := v1.MuteOrder{MuteSelection: v1.MuteSelection{All: true}, Until: time.Now().Add(time.Minute), AtEnd: v1.AtEndMonitors}
 		if _, err := v.operator("primary").Mute(v.t.Context(), mute); err != nil {
 			v.t.Fatal(err)
@@ -98,7 +98,7 @@ func TestANewPageDoesNotWaitBehindAStormThatHasClosed(t *testing.T) {
 }
 
 func TestAnAcceptedCloseDoesNotHideThatUrlFails(t *testing.T) {
-	r := printedRecipe(t, "jira")
+	r := pastedRecipe(t, "jira")
 	r["Url"] = r.text("Url") + "/typo"
 	withRecipe(t, r, site{settings: `"OutageAlertAfter": 60,`}, func(v *vendorSite) {
 		v.group.Raise(diskFull)
@@ -137,7 +137,7 @@ func TestAPagerThatRejectsItsCredentialsStaysDownWithoutAnAlert(t *testing.T) {
 	})
 }
 
-func TestTheRecipesWithoutCloseURLNameAVanishedAlertAfterARestart(t *testing.T) {
+func TestNtfyAndTheChatsNameAVanishedAlertAfterARestart(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	s := site{settings: `"ReconcileMinutes": 5, "MinPollCycleTime": 15,`}
 	atEach(t, []string{"ntfy", "google-chat", "mattermost"}, s, func(v *vendorSite, _ string) {
@@ -150,7 +150,7 @@ func TestTheRecipesWithoutCloseURLNameAVanishedAlertAfterARestart(t *testing.T) 
 
 		shown := v.webhookMessages()
 		last := shown[len(shown)-1].Text
-		if !strings.HasPrefix(last, "Closed") || !strings.Contains(last, "Disk full on sql01.emea.contoso.com") {
+		if !strings.Contains(last, "Closed: ") || !strings.Contains(last, "Disk full on sql01.emea.contoso.com") {
 			v.t.Errorf("got %q, want the close with the alert's title", last)
 		}
 		if parked := v.status("primary").Parked; parked.Count > 0 {

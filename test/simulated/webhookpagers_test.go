@@ -8,8 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher"
+	"scomconnector/publisher/normalise"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/testmain"
 )
@@ -123,7 +129,7 @@ func TestAnIdleJirasOutageIsRedAndRaisesAnAlarm(t *testing.T) {
 }
 
 func TestACloseWithoutItsFieldIsParkedAtOnce(t *testing.T) {
-	r := printedRecipe(t, "jira")
+	r := pastedRecipe(t, "jira")
 	r["Mapping"] = map[string]string{"alias": "closed and owner == '' ? '' : id", "message": "name"}
 	withRecipe(t, r, site{}, func(v *vendorSite) {
 		id := v.group.Raise(diskFull)
@@ -211,7 +217,7 @@ func TestAWebhookGetsARiseInSeverityButNoFall(t *testing.T) {
 }
 
 // The stand-ins refuse a text that is beyond a limit, and report markup and mentions.
-func TestTheWebhookRecipesKeepAnAlertsTextPlainAndWithinLimits(t *testing.T) {
+func TestJiraNtfyAndTheChatsKeepAnAlertsTextPlainAndWithinLimits(t *testing.T) {
 	markup := diskFull
 	markup.Name = "Job *nightly* `x` @channel <users/all> <!here> <b>[see](http://127.0.0.1/a)</b>"
 	markup.Description = markup.Name
@@ -219,7 +225,7 @@ func TestTheWebhookRecipesKeepAnAlertsTextPlainAndWithinLimits(t *testing.T) {
 	long.Name = strings.Repeat("ü😀", 700)
 	long.Description = strings.Repeat("<ü😀\x01", 12_000)
 
-	atEach(t, []string{"jira", "ntfy", "google-chat", "mattermost"}, site{}, func(v *vendorSite, _ string) {
+	atEach(t, formerWebhooks, site{}, func(v *vendorSite, _ string) {
 		id := v.group.Raise(markup)
 		v.pass(20 * time.Second)
 		v.group.Raise(long)
@@ -236,6 +242,47 @@ func TestTheWebhookRecipesKeepAnAlertsTextPlainAndWithinLimits(t *testing.T) {
 		}
 		if strings.Contains(shown[1].Text, "\uFFFD") {
 			v.t.Errorf("got %q, want whole characters", shown[1].Text)
+		}
+	})
+}
+
+// postTestEvent posts the event of "destination test", which no node takes part in.
+func (v *vendorSite) postTestEvent(name string) alert.Delivery {
+	v.t.Helper()
+	cluster, faults := settings.ParseCluster(settings.ClusterFileName, []byte(v.clusterText()), settings.Options{Dir: v.folder("primary")})
+	if err := faults.Err(); err != nil {
+		v.t.Fatal(err)
+	}
+	destination, err := cluster.DestinationNamed(name)
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	cfg, err := cluster.PublisherConfig(destination)
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	cfg.Dial = v.net.Dialer(host("primary"))
+
+	event := alert.SelfEvent{Kind: alert.KindProbe, Class: "connector", At: time.Now(), Description: "A test."}
+	metrics := publisher.NewMetrics(prometheus.NewRegistry(), name)
+	delivery, err := destination.PostSelfEvent(v.t.Context(), cfg, normalise.Config{Cluster: "test", Node: "primary"}, event, metrics)
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	return delivery
+}
+
+func TestATestEventReadsAsATestAndPagesNobody(t *testing.T) {
+	want := map[string]string{"jira": "", "ntfy": "priority-2", "google-chat": "Test", "mattermost": "Test"}
+	atEach(t, formerWebhooks, site{}, func(v *vendorSite, name string) {
+		if delivery := v.postTestEvent(name); delivery.Err != nil || len(v.server.Received()) != 1 {
+			v.t.Fatalf("got %+v, want it accepted", delivery)
+		}
+		v.sees("the test", want[name])
+		for _, shown := range v.webhookMessages() {
+			if !strings.Contains(shown.Text, "Test: scomconnector on primary") || strings.Contains(shown.Text, "Closed") {
+				v.t.Errorf("got %q, want a test that does not read as a close", shown.Text)
+			}
 		}
 	})
 }

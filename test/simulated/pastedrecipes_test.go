@@ -1,0 +1,155 @@
+package simulated
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
+	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
+)
+
+// formerWebhooks are the types for which an earlier manual printed a webhook.
+var formerWebhooks = []string{"jira", "ntfy", "google-chat", "mattermost"}
+
+func TestThePastedWebhooksStillCarryAnAlertThroughItsLife(t *testing.T) {
+	t.Parallel()
+	pastedChatLife := strings.ReplaceAll(chatLife, "New", "Open")
+	lives := map[string]string{"jira": jiraLife, "ntfy": ntfyLife, "google-chat": pastedChatLife, "mattermost": pastedChatLife}
+	for name, life := range lives {
+		t.Run(name, func(t *testing.T) {
+			withRecipe(t, pastedRecipe(t, name), site{}, func(v *vendorSite) { v.live(life) })
+		})
+	}
+}
+
+// replaceEntry replaces the recipe's entry in the settings, and checks that the preview shows no move.
+func (v *vendorSite) replaceEntry(next recipe) {
+	v.t.Helper()
+	entry := next.atVendorHost(v.t)
+	if got := v.moves("primary", v.entry, entry); got != "" {
+		v.t.Errorf("the preview shows the move %q, want none", got)
+	}
+	v.change("primary", v.entry, entry)
+	v.entry = entry
+}
+
+// entryEdits differ in which process first runs the new entry. A node applies a file that was edited
+// while it was stopped just after its start.
+var entryEdits = map[string]func(v *vendorSite, next recipe){
+	"while it runs": (*vendorSite).replaceEntry,
+	"after a restart": func(v *vendorSite, next recipe) {
+		v.stop("primary")
+		v.start("primary")
+		v.await("it leads", time.Minute, func() bool { return v.leads("primary") })
+		v.replaceEntry(next)
+	},
+	"before a crash": func(v *vendorSite, next recipe) {
+		v.replaceEntry(next)
+		v.crashAndStart("primary")
+	},
+}
+
+// wantLastToEnd checks that the newest event has closed Jira's alert, or reads as the end of diskFull.
+func (v *vendorSite) wantLastToEnd(id string) {
+	v.t.Helper()
+	if v.jira != nil {
+		for _, a := range v.jira.OpenAlerts() {
+			if strings.HasSuffix(a.Alias, id) {
+				v.t.Errorf("got %+v, want it closed", a)
+			}
+		}
+		return
+	}
+	shown := v.webhookMessages()
+	if last := shown[len(shown)-1]; !strings.Contains(last.Text, "Closed: Disk full on sql01.emea.contoso.com") {
+		v.t.Errorf("got %+v, want the close with the alert's title", last)
+	}
+}
+
+// The manual's entries have the same Name, Filter and secret files as the webhooks.
+func TestAWebhookThatIsChangedToItsTypeContinuesWhereItWas(t *testing.T) {
+	t.Parallel()
+	for _, name := range formerWebhooks {
+		for how, edit := range entryEdits {
+			t.Run(name+" "+how, func(t *testing.T) {
+				if how != "while it runs" {
+					testmain.SkipUnlessReal(t)
+				}
+				withRecipe(t, pastedRecipe(t, name), site{settings: `"MinPollCycleTime": 10,`}, func(v *vendorSite) {
+					older := v.raiseOlder()
+					first := v.group.Raise(diskFull)
+					second := v.group.Raise(diskFull)
+					v.wantEvents("two alerts", 2)
+
+					// A destination that began anew would take this alert for an older one.
+					v.sever("primary", vendorHost)
+					v.group.Raise(diskFull)
+					v.pass(5 * time.Minute)
+					edit(v, printedRecipe(t, name))
+					v.restore("primary", vendorHost)
+					v.pass(3 * time.Minute)
+					v.wantEvents("the change, with one alert waiting", 3)
+
+					v.closeInSCOM(first)
+					v.wantEvents("a close", 4)
+					v.wantLastToEnd(first)
+
+					v.crashAndStart("primary")
+					v.group.Update(older, onCall, func(a *scomtest.Alert) { a.Owner = onCall })
+					v.pass(3 * time.Minute)
+					v.wantEvents("a restart, and an edit of the older alert", 4)
+					v.closeInSCOM(second)
+					v.wantEvents("a close after the restart", 5)
+					v.wantLastToEnd(second)
+					v.expectLevel("at the end", v1.OK)
+				})
+			})
+		}
+	}
+}
+
+// Such a close is made from the stored data alone, which the webhook has written.
+func TestATypeClosesAVanishedAlertThatItsWebhookHasSent(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	t.Parallel()
+	for _, name := range formerWebhooks {
+		t.Run(name, func(t *testing.T) {
+			withRecipe(t, pastedRecipe(t, name), site{settings: `"ReconcileMinutes": 5, "MinPollCycleTime": 15,`}, func(v *vendorSite) {
+				id := v.group.Raise(diskFull)
+				v.wantEvents("the raise", 1)
+				v.group.Delete(id)
+				entryEdits["before a crash"](v, printedRecipe(t, name))
+				v.pass(25 * time.Minute)
+				v.wantEvents("the grooming", 2)
+				v.wantLastToEnd(id)
+			})
+		})
+	}
+}
+
+func TestAnotherTopicOrJiraKeyGetsTheOpenAlerts(t *testing.T) {
+	const otherJiraKey = "5107a7ed-0000-4000-8000-000000000002"
+	edits := map[string][]string{"jira": {"file:jira-key", "file:other"}, "ntfy": {`"Topic":"scom"`, `"Topic":"other"`}}
+	atEach(t, pagingTypes, site{}, func(v *vendorSite, name string) {
+		v.group.Raise(diskFull)
+		v.wantEvents("the raise", 1)
+		v.pass(5 * time.Minute)
+
+		rig.WriteSecret(v.t, v.folder("primary"), "other", otherJiraKey)
+		if got := v.moves("primary", edits[name]...); got != name+":1" {
+			v.t.Errorf("the preview shows the move %q, want one open alert", got)
+		}
+		if v.jira != nil {
+			v.jira.Configure(publishertest.JiraSetup{Key: otherJiraKey})
+		}
+		v.change("primary", edits[name]...)
+		v.wantEvents("the change", 2)
+		if v.ntfy != nil && v.ntfy.Notifications()[1].Topic != "other" {
+			v.t.Errorf("got %+v, want the second at the other topic", v.ntfy.Notifications())
+		}
+	})
+}
