@@ -112,6 +112,18 @@ func TestAWebhookThatIsChangedToItsTypeContinuesWhereItWas(t *testing.T) {
 	}
 }
 
+func TestUndoingTheChangeToATypeSendsNothingAgain(t *testing.T) {
+	atEachEntry(t, []recipe{pastedRecipe(t, "jira"), pastedRecipe(t, "ntfy")}, func(v *vendorSite) {
+		pasted := parseRecipes(v.t, "["+v.entry+"]")[0]
+		v.group.Raise(diskFull)
+		v.wantEvents("the raise", 1)
+		v.replaceEntry(printedRecipe(v.t, pasted.text("Name")))
+		v.wantEvents("the change", 1)
+		v.replaceEntry(pasted)
+		v.wantEvents("the undo", 1)
+	})
+}
+
 // Such a close is made from the stored data alone, which the webhook has written.
 func TestATypeClosesAVanishedAlertThatItsWebhookHasSent(t *testing.T) {
 	testmain.SkipUnlessReal(t)

@@ -22,9 +22,7 @@ func (s *supervisor) resendAfterMove(ctx context.Context, w *worker) error {
 	}
 
 	// Several LAMs stay one receiver while at least one of them stays.
-	present := w.spec.receiver
-	// A webhook whose Type was changed has stayed too.
-	known := present + " " + w.spec.destination.WebhookChecksum()
+	present, known := checksumsAcrossTypes(w.spec)
 	isPresent := func(checksum string) bool { return strings.Contains(known, checksum) }
 	moved := slices.ContainsFunc(earlier, func(receiver string) bool {
 		return receiver != "" && !slices.ContainsFunc(strings.Fields(receiver), isPresent)
@@ -37,6 +35,19 @@ func (s *supervisor) resendAfterMove(ctx context.Context, w *worker) error {
 		s.ChangeLog.Info("the new address or key is sent the open alerts", "pipeline", w.name, "alerts", count)
 	}
 	return s.setFlags(ctx, s.term.Propose, w.name, func(f *ledger.Flags) { f.Receivers = []string{present} })
+}
+
+// checksumsAcrossTypes returns the checksums to store, and a text that contains every stored checksum
+// of the same receiver. A receiver stays if its Type is changed from webhook, or back. So another type
+// also stores its webhook's checksum, with a mark that only a webhook matches: a new topic does not
+// change that checksum, and must still count as a move.
+func checksumsAcrossTypes(spec *pipelineSpec) (stored, known string) {
+	const mark = "webhook:"
+	asWebhook := spec.destination.WebhookChecksum()
+	if asWebhook == "" || asWebhook == spec.receiver {
+		return spec.receiver, mark + spec.receiver
+	}
+	return spec.receiver + " " + mark + asWebhook, spec.receiver + " " + asWebhook
 }
 
 // receiverAtNodeStart returns the receiver that a pipeline had when this node started, or "". It
