@@ -420,12 +420,14 @@ func (s *site) checkNothingExcludedWasSent() {
 func (s *site) checkOtherKeys() {
 	for _, d := range s.versions[0].destinations {
 		for _, key := range d.otherKeys() {
-			switch open, _ := d.state(key); {
+			open, _ := d.state(key)
+			isSilentClose := !open && d.isPager() && !d.showsEnds
+			switch {
 			case !strings.Contains(key, "scomconnector"):
 				s.fail(key, "%s got an event with the key %q, which no alert has", d.host, key)
 			case open && s.mustBeCleared(d, key):
 				s.fail(key, "the connector's alarm %s is still open at %s", key, d.host)
-			case strings.HasSuffix(key, "::test") && !d.moogsoft && (open || !d.isPager()): // nobody sees a close there
+			case strings.HasSuffix(key, "::test") && !d.moogsoft && !isSilentClose:
 				s.fail(key, "%s got a test event that people may see", d.host)
 			}
 		}

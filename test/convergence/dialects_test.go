@@ -18,10 +18,13 @@ type dialect struct {
 	decode       func(body []byte) ([]event, error)
 	// decodeAt replaces decode if a request's address says what it does.
 	decodeAt func(target *url.URL, body []byte) ([]event, error)
+	// addAddress sets the entry's keys for a host and port, if the receiver is not at /events.
+	addAddress func(entry object, host string)
 
 	moogsoft       bool
 	audience       audience // see also destination.readers
 	endsAtResolved bool
+	showsEnds      bool              // people read each end as a message, and nobody can close an alert there
 	vendor         *sending          // the defaults of a vendor's own type; nil for others
 	entry          map[string]string // keys of its entry in Destinations
 	mapping        map[string]string // without the next two fields
@@ -55,6 +58,12 @@ func (d destination) readers() audience {
 func (d destination) isForPeople() bool { return d.readers() != programs }
 
 func (d destination) isChat() bool { return d.readers() == channel }
+
+// peopleReadEnds reports whether the connector must assume that a needless end disturbs somebody.
+func (d destination) peopleReadEnds() bool { return d.showsEnds || d.isChat() }
+
+// isChatType reports whether the entry has a chat's own Type, and so is not a webhook.
+func (k *dialect) isChatType() bool { return k.audience == channel }
 
 // eventsOf decodes a request.
 func (k *dialect) eventsOf(target *url.URL, body []byte) ([]event, error) {

@@ -233,7 +233,7 @@ func TestAfterTwoLeadersAnAlertmanagerHasTheCloses(t *testing.T) {
 
 func TestARiseInSeverityIsNews(t *testing.T) {
 	severity := func(to int) func(*site, *alert) { return update(func(a *scomtest.Alert) { a.Severity = to }) }
-	for _, kind := range []*dialect{pagerDuty, serviceNow, slack, teams} {
+	for _, kind := range []*dialect{pagerDuty, serviceNow, jira, ntfy, slack, teams, googleChat, mattermost} {
 		plainStory(t, 1, kind, nil, func(s *site, to destination) {
 			warning := selectedByAll
 			warning.Severity = scomtest.Warning
@@ -243,11 +243,11 @@ func TestARiseInSeverityIsNews(t *testing.T) {
 				s.do(severity(next), a)
 			}
 			want := "open open"
-			if kind == pagerDuty { // only there does each rise count
+			if kind.isPager() { // only there does each rise count
 				want += " open"
 			}
 			s.expect(to, a, want)
-			if _, events := to.state(to.key(a)); (kind == slack || kind == teams) && !events[1].escalated {
+			if _, events := to.state(to.key(a)); kind.isChatType() && !events[1].escalated {
 				s.t.Errorf("%s does not say Escalated", to.host)
 			}
 		})

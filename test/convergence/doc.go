@@ -16,10 +16,11 @@
 //     half hour or daily. Some Filters use the management pack, whose look-ups can fail
 //     (packs_test.go).
 //   - The receivers include a LAM, APEX AIOps, a pager, a ticket system that responds with 404 to
-//     an unknown close, an append-only table, and Jira Service Management with its separate address
-//     for closes (jira_test.go). They can be slow, rate-limited or down, lose responses, reject
-//     some texts, or respond with 200 and a web page. Such a fault lasts for a while, or for the
-//     whole history while other receivers are healthy.
+//     an unknown close, an append-only table, four chats (vendors_test.go), a pager whose ends
+//     people read (ntfy_test.go), and Jira with its separate address for closes, as its own type
+//     and as a webhook (jira_test.go). They can be slow, rate-limited or down, lose responses,
+//     reject some texts, or respond with 200 and a web page. Such a fault lasts for a while, or for
+//     the whole history while other receivers are healthy.
 //   - Alerts repeat, change severity and enter maintenance. They are acknowledged, resolved,
 //     closed, reopened and groomed (deleted by SCOM). Maintenance and the members of groups change
 //     without a new LastModified. Some alerts belong to dead servers and named instances, and the

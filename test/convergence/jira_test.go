@@ -5,12 +5,12 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
-	"time"
 
 	"scomconnector/publisher/publishertest"
 )
+
+const jiraReceipt = `{"result":"Request will be processed","requestId":"1"}`
 
 // jira is Jira Service Management. Only the address tells a close from a create, and the close of an
 // unknown alias gets 202.
@@ -18,11 +18,31 @@ var jira = &dialect{
 	name:           "jira",
 	item:           "alert",
 	status:         http.StatusAccepted,
-	receipt:        `{"result":"Request will be processed"}`,
+	receipt:        jiraReceipt,
 	unknownClose:   ignoreClose,
 	audience:       onCall,
 	endsAtResolved: true,
 	decodeAt:       decodeJiraRequest,
+	addAddress:     addServerURL,
+	vendor:         &sending{changes: "open-close", startNow: true, perMinute: 100},
+	entry:          map[string]string{"Type": "jira", "ApiKey": "plain:" + publishertest.JiraKey},
+	mapping:        map[string]string{"custom_info.modified": "string(lastModified.UnixMicro())"},
+	keyField:       "signature",
+	textField:      "description",
+}
+
+// jiraWebhook is the same receiver as a webhook with Pages and CloseUrl, which sites have copied from
+// an earlier manual.
+var jiraWebhook = &dialect{
+	name:           "jirahook",
+	item:           "alert",
+	status:         http.StatusAccepted,
+	receipt:        jiraReceipt,
+	unknownClose:   ignoreClose,
+	audience:       onCall,
+	endsAtResolved: true,
+	decodeAt:       decodeJiraRequest,
+	addAddress:     addJiraKeys,
 	entry:          map[string]string{"Type": "webhook", "Body": "object"},
 	mapping:        map[string]string{"message": "'SCOM alert'", "details.modified": "string(lastModified.UnixMicro())"},
 	keyField:       "alias",
@@ -37,12 +57,8 @@ func decodeJiraRequest(target *url.URL, body []byte) ([]event, error) {
 	if err := json.Unmarshal(body, &request); err != nil {
 		return nil, err
 	}
-	micros, err := strconv.ParseInt(request.Details["modified"], 10, 64)
-	if err != nil {
-		return nil, err
-	}
 
-	e := event{key: request.Alias, modified: time.UnixMicro(micros), text: request.Description}
+	e := event{key: request.Alias, modified: parseMicros(request.Details["modified"]), text: request.Description}
 	if path, closes := strings.CutSuffix(target.Path, "/close"); closes {
 		e.key = strings.TrimPrefix(path, publishertest.JiraPath+"/")
 		e.closes = true
@@ -58,17 +74,12 @@ func addJiraKeys(entry object, host string) {
 	entry["Pages"] = true
 }
 
-// drawsJira reports whether the webhook at this index is Jira. It draws from a stream of its own.
-func (s *site) drawsJira(index int) bool {
-	return rand.New(rand.NewPCG(s.seed, 100+uint64(index))).IntN(2) == 0
-}
-
-// drawJiraRecipe gives half of the Jira destinations the keys of the manual's recipe. It draws from a
-// stream of its own.
+// drawJiraRecipe gives half of the Jira webhooks the keys of the earlier manual's recipe. It draws
+// from a stream of its own.
 func (s *site) drawJiraRecipe(all []destination) {
 	own := rand.New(rand.NewPCG(s.seed, 99))
 	for i := range all {
-		if all[i].dialect != jira {
+		if all[i].dialect != jiraWebhook {
 			continue
 		}
 		all[i].startNow = true // the default with Pages

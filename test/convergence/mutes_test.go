@@ -217,7 +217,7 @@ func (s *site) breachOfMute(m *muting, a *alert, d destination) (why string) {
 	if s.pagesDespiteDrop(m, a, d) {
 		return "was paged although the rule has not failed again"
 	}
-	if d.isChat() && len(received) > 0 && s.cameAndWent(a, m.certain.to) {
+	if d.peopleReadEnds() && len(received) > 0 && s.cameAndWent(a, m.certain.to) {
 		return fmt.Sprintf("heard of it at %s, although it had closed before the end", clock(received[0].at))
 	}
 	return ""

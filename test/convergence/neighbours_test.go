@@ -48,7 +48,7 @@ func (s *site) setFault(d destination, f fault) {
 		if d.fault != healthy {
 			d.excused = append(d.excused, span{d.faultSince, now.Add(recovery)})
 		}
-		if d.fault == webPage && (d.dialect == slack || d.dialect == teams) {
+		if d.fault == webPage && d.isChatType() {
 			s.chatsResume = now.Add(chatPause)
 		}
 		d.fault, d.faultSince = f, now

@@ -144,7 +144,7 @@ func (s *site) checkOldAlerts() {
 			}
 			d := difference{site: s, config: s.versions[0], alert: a, destination: to}
 			switch first := slices.IndexFunc(received, func(e event) bool { return !e.closes }); {
-			case first != 0 && to.isChat() && !d.mayBeNews(received[0]): // or its announcement was tried
+			case first != 0 && to.peopleReadEnds() && !d.mayBeNews(received[0]): // or its announcement was tried
 				s.fail(a.name, "%s was told of the close of %s, which it had not announced", to.host, a.name)
 			case first >= 0 && !d.mayBeNews(received[first]):
 				s.fail(a.name, "%s announced %s, which is older than its first start and no news", to.host, a.name)

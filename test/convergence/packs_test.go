@@ -89,7 +89,7 @@ func (s *site) unlooked(a *alert, sent []version, at time.Time) (all []version) 
 
 // mapKnowledge has some of these destinations use the article too, so that their updates also wait for look-ups.
 func (d destination) mapKnowledge(mapping map[string]string) {
-	if strings.Contains(d.filter.text, "managementPack") && !d.mappedKey && d.dialect != slack && d.dialect != teams {
+	if strings.Contains(d.filter.text, "managementPack") && !d.mappedKey && !d.isChatType() {
 		mapping["custom_info.help"] = "knowledge"
 	}
 }

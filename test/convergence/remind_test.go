@@ -24,7 +24,7 @@ func (s *site) drawReminders(all []destination) {
 		}
 	}
 	for i, d := range all {
-		if d.audience == channel || d.dialect == jira {
+		if d.isChatType() || slices.Contains([]*dialect{jira, jiraWebhook, ntfy}, d.dialect) {
 			all[i].remind = pick(s, 0, time.Minute, 2*time.Minute)
 		}
 	}
@@ -42,7 +42,7 @@ func (s *site) planForgetting() {
 		if d.dialect == pagerDuty {
 			s.after(s.between(0, historyTime), func() { s.openWindow(d, s.faultTime()) })
 		}
-		if d.account != nil || d.isChat() {
+		if d.account != nil || d.peopleReadEnds() {
 			continue
 		}
 		for range endsEach {
@@ -61,7 +61,7 @@ func (s *site) openWindow(d destination, lasts time.Duration) {
 // endUnasked ends an open alert at the receiver in a way that SCOM does not follow.
 func (s *site) endUnasked(d destination, a *alert) {
 	switch open, _ := d.state(d.key(a)); {
-	case !open, a.untouched, d.isChat():
+	case !open, a.untouched, d.peopleReadEnds():
 	case d.account != nil:
 		s.timeOut(d, a)
 	default:

@@ -33,7 +33,7 @@ func TestAScriptsAcknowledgementSilencesNoPager(t *testing.T) {
 			}
 		}
 	})
-	adjustedStory(t, 1, jira, func(d *destination) { d.changes = "open-close" }, func(s *site, to destination) {
+	adjustedStory(t, 1, jiraWebhook, func(d *destination) { d.changes = "open-close" }, func(s *site, to destination) {
 		a := s.raise(inState(selectedByAll, acknowledged))
 		s.pass(moment)
 		s.expect(to, a, "open")
@@ -56,7 +56,7 @@ func TestAFaultThatLastsOrReturnsPagesWithoutRemindMinutes(t *testing.T) {
 }
 
 func TestResolvedEndsAnAlertUntilItsRuleFailsAgain(t *testing.T) {
-	for _, kind := range []*dialect{pagerDuty, serviceNow, jira, alertmanager} {
+	for _, kind := range []*dialect{pagerDuty, serviceNow, jiraWebhook, alertmanager} {
 		t.Run(kind.name, func(t *testing.T) {
 			adjustedStory(t, 1, kind, func(*destination) {}, func(s *site, to destination) {
 				expectOpen := func(want bool, alerts ...*alert) {
