@@ -85,12 +85,9 @@ func TestEachPrintedEntryCarriesAnAlertThroughItsLife(t *testing.T) {
 		"events": everyVersion, "now": serviceNowLife,
 		"jira": jiraLife, "ntfy": ntfyLife,
 	}
-	for _, r := range printedRecipes(t) {
-		if r["Type"] == "alertmanager" { // see withAlertmanager
-			continue
-		}
-		t.Run(r.text("Name"), func(t *testing.T) {
-			withRecipe(t, r, site{}, func(v *vendorSite) { v.live(lives[r.text("Name")]) })
+	for name, life := range lives { // for Alertmanager, see withAlertmanager
+		t.Run(name, func(t *testing.T) {
+			withRecipe(t, printedRecipe(t, name), site{}, func(v *vendorSite) { v.live(life) })
 		})
 	}
 }
