@@ -83,7 +83,7 @@ func (a *attempt) run(ctx context.Context) {
 	first := a.dest.endpoints[0] // a destination with a CloseUrl has no other
 	first.failedURLStatus = cmp.Or(first.failedURLStatus, a.options.FailedURLStatus)
 	a.decideUnpostableCloses()
-	a.skipFalls()
+	a.skipUpdates()
 	a.rejectOversized()
 
 	for _, step := range a.dest.route(time.Now()) {

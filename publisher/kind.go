@@ -45,10 +45,9 @@ type RequestFormat struct {
 	// NoCloses is set if the receiver can only create alerts. Closes and test events are not
 	// posted, and get the result alert.EventUnneeded.
 	NoCloses bool
-	// NoFalls skips an update that neither changes the alert's state nor pages, with the result
-	// alert.EventUnneeded. A pager's pipeline passes such updates on only to record that the
-	// severity has fallen.
-	NoFalls bool
+	// Skips says which updates of an open alert are not posted, and get the result
+	// alert.EventUnneeded. An update that pages is always posted.
+	Skips Skips
 	// IsLAM is set for Moogsoft's LAMs. Messages then name the keys of MoogServers and show the
 	// address's path, and Test posts a body without events, which a LAM may reject.
 	IsLAM bool
@@ -58,6 +57,20 @@ type RequestFormat struct {
 	// NoGet is set if a GET may trigger the receiver, or its response says nothing about a POST.
 	NoGet bool
 }
+
+// Skips selects the updates that a pager does not need.
+type Skips uint8
+
+// The values of Skips.
+const (
+	SkipsNothing Skips = iota
+	// SkipsFalls skips an update that keeps the alert's state. A pager's pipeline passes such updates
+	// on only to record that the severity has fallen.
+	SkipsFalls
+	// SkipsUpdates is for a receiver that has no request for an update, so that posting an
+	// acknowledgement would page.
+	SkipsUpdates
+)
 
 // ProbeRequest is a test request that has no visible effect at the receiver.
 type ProbeRequest struct {

@@ -115,3 +115,39 @@ func TestMappingOverridesSingleFieldsOfAPager(t *testing.T) {
 		t.Errorf("got %+v, want a quiet close", closed)
 	}
 }
+
+func TestNoValueOfMappingMakesAPagerRejectAnAlert(t *testing.T) {
+	a := everydayAlerts()[1].alert
+	for _, tags := range []string{"'sql, 7'", "['sql', 7, nil, '']"} {
+		mapping := map[string]string{"tags": tags, "priority": "name"}
+		inJira := postToJira(t, mapping, a)
+		inNtfy := postToNtfy(t, mapping, a)
+		want := []string{"sql", "7"}
+		if !slices.Equal(inJira.Tags, want) || inJira.Priority != "P1" || !slices.Equal(inNtfy.Tags, want) || inNtfy.Priority != 5 {
+			t.Errorf("%s: got %+v and %+v", tags, inJira, inNtfy)
+		}
+	}
+}
+
+func TestAnAcknowledgementPagesNobodyAtAPagerWithoutUpdates(t *testing.T) {
+	a := everydayAlerts()[1].alert
+	a.ResolutionState = alert.StateAcknowledged
+	for typ, server := range map[*publisher.Type]*publishertest.Receiver{
+		&jira.Type: publishertest.NewJira().Receiver,
+		&ntfy.Type: publishertest.NewNtfy(publishertest.NtfySetup{}).Receiver,
+	} {
+		event := eventOf(t, typ.Shape, nil, a)
+		event.IsUpdate = true
+		deliverTo(t, server, typ, map[string]string{"ApiKey": "GenieKey " + publishertest.JiraKey, "Topic": "scom"}, event)
+		if got := server.Counts().Requests; got > 0 {
+			t.Errorf("%s got %d requests", typ.Name, got)
+		}
+	}
+}
+
+func TestJirasEntityNamesAnObjectWithoutAComputerOnce(t *testing.T) {
+	a := alert.Alert{Name: "Interface Status", ObjectDisplayName: "IF-12", ObjectPath: "00-1B-54-C2-10-80", Severity: alert.Error}
+	if got := postToJira(t, nil, a).Entity; got != "IF-12 (00-1B-54-C2-10-80)" {
+		t.Errorf("got %q", got)
+	}
+}

@@ -23,15 +23,16 @@ func isClose(e *alert.Event) bool {
 	return e.Precaution || e.IsResolve || isClosedAlert
 }
 
-// skipFalls marks as unneeded the updates that neither change an alert's state nor page, such as a
-// fall in severity. It applies only with RequestFormat.NoFalls.
-func (a *attempt) skipFalls() {
-	if !a.dest.format.NoFalls {
+// skipUpdates marks as unneeded the updates that RequestFormat.Skips selects.
+func (a *attempt) skipUpdates() {
+	skips := a.dest.format.Skips
+	if skips == SkipsNothing {
 		return
 	}
 	for i := range a.batch {
 		e := &a.batch[i]
-		if e.IsUpdate && e.PreviousState == e.State && !e.Pages && !isClose(e) {
+		isSelected := skips == SkipsUpdates || e.PreviousState == e.State
+		if isSelected && e.IsUpdate && !e.Pages && !isClose(e) {
 			a.results[i] = alert.EventUnneeded
 		}
 	}

@@ -1,7 +1,9 @@
 package publisher
 
 import (
+	"cmp"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -69,6 +71,18 @@ func (c *Checker) HasFault(key string) bool {
 		isFault := p.Level == LevelFault || p.Level == LevelMissing
 		return isFault && p.Key == key
 	})
+}
+
+var constantExpression = regexp.MustCompile(`^(?:'([^']*)'|"([^"]*)"|(\d+))$`)
+
+// CheckMappedConstant rejects the entry if its Mapping gives the field a constant that is not among
+// the values.
+func (c *Checker) CheckMappedConstant(field string, values []string) {
+	if match := constantExpression.FindStringSubmatch(c.Mapping[field]); match != nil {
+		if value := cmp.Or(match[1:]...); !slices.Contains(values, value) {
+			c.Fault("Mapping."+field, strings.Join(values, ", "), "%q is not a valid value", value)
+		}
+	}
 }
 
 // CheckShared applies the rules of the keys that several types share.

@@ -38,7 +38,7 @@ type Webhook struct {
 
 	CloseURL *CloseURL // as in RequestFormat; requires BodyObject
 	NoCloses bool      // as in RequestFormat
-	NoFalls  bool      // as in RequestFormat
+	Skips    Skips     // as in RequestFormat
 }
 
 // RequestFormat implements Kind.
@@ -49,7 +49,7 @@ func (w Webhook) RequestFormat() RequestFormat {
 	f.QuotesReceipts = true
 	f.CloseURL = w.CloseURL
 	f.NoCloses = w.NoCloses
-	f.NoFalls = w.NoFalls
+	f.Skips = w.Skips
 	return f
 }
 

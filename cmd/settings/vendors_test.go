@@ -118,3 +118,17 @@ func TestComputersWithOtherWildcardsAreWarnings(t *testing.T) {
 		}
 	}
 }
+
+func TestAMappedPriorityThatThePagerLacksIsAFault(t *testing.T) {
+	const ntfy = `"Type": "ntfy", "Url": "https://ntfy", "Topic": "scom"`
+	const jira = `"Type": "jira", "ApiKey": "plain:key"`
+	for _, c := range []struct {
+		keys, priority string
+		faults         int
+	}{{jira, "'High'", 1}, {jira, "2", 1}, {jira, "'P2'", 0}, {ntfy, "'high'", 1}, {ntfy, "4", 0}, {ntfy, "repeatCount", 0}} {
+		text := someDestinations(`{"Name": "pager", ` + c.keys + `, "Mapping": {"priority": "` + c.priority + `"}}`)
+		if _, faults := ParseCluster("f", []byte(text), Options{}); len(faults) != c.faults {
+			t.Errorf("%s with %s: got %v", c.keys, c.priority, faults)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"scomconnector/poller/alert"
 	"scomconnector/publisher/chat"
@@ -150,5 +151,15 @@ func TestTheFieldsOfMappingOutlastLongDescriptions(t *testing.T) {
 		if got := strings.Count(text, "…\nnote: RUNBOOK"); got != 5 {
 			t.Errorf("%s: %d of 5 alerts have the field after their description", name, got)
 		}
+	}
+}
+
+func TestTheCloseOfAnAlertThatWasNeverShownTellsItsStory(t *testing.T) {
+	event := mappedEvent(t, nil, alert.Alert{
+		Name: "Offline", PrincipalName: "sql07", Severity: alert.Error, ResolutionState: alert.StateClosed, TimeAdded: time.Now(),
+	})
+	event.Precaution = true
+	if got, want := chat.PlainText(&event), "Opened and closed: Offline on sql07 (was error)"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -25,11 +25,12 @@ const (
 func appendEvent(dst []byte, e *normalise.Event) []byte {
 	severity := e.SeverityName()
 	text := normalise.ClipChars(e.Details(), maxText)
-	var fields, links string
+	var fields, links, endSuffix string
 	switch ends := e.EndsAlert(); {
 	case ends && e.Alert != nil && !e.Alert.TimeAdded.IsZero(): // the channel already has the description
 		severity = ""
 		text = ""
+		endSuffix = e.SeveritySuffix()
 	case ends:
 		severity = ""
 	default:
@@ -46,5 +47,6 @@ func appendEvent(dst []byte, e *normalise.Event) []byte {
 		{"object", e.Object()},
 		{"fields", fields},
 		{"links", links},
+		{"endSuffix", endSuffix},
 	})
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"scomconnector/poller/kit/human"
+	"scomconnector/poller/alert"
 	"scomconnector/publisher/normalise"
 )
 
@@ -21,13 +21,12 @@ var shape = &normalise.Shape{
 	ObjectField:  "details.object",
 }
 
-// listFields are the fields that only Mapping can set. They are sent as it gives them.
-var listFields = []string{"tags", "responders"}
+var priorities = []string{"P1", "P2", "P3", "P4", "P5"}
 
 // isShapeField reports whether a key of Mapping names a field of Jira's alert. The description and
 // the details have the keys description and custom_info.NAME, as for other types.
 func isShapeField(name string) (bool, error) {
-	return name == "message" || name == "entity" || name == "priority" || slices.Contains(listFields, name), nil
+	return slices.Contains([]string{"message", "entity", "priority", "tags"}, name), nil
 }
 
 // Jira's limits, in characters.
@@ -38,25 +37,34 @@ const (
 	maxDescription = 15_000
 	maxDetails     = 8000 // all names and values together
 	maxDetail      = 1000
+	maxTags        = 20
+	maxTag         = 50
 )
 
 func appendAlert(dst []byte, e *normalise.Event) []byte {
-	severity := " (" + e.SeverityName() + ")"
-	priority := "P3"
-	if e.Severity >= 3 {
-		priority = "P1"
-	}
-
+	severity := e.SeveritySuffix()
+	place := strings.TrimPrefix(alert.Title("", e.Host(), e.Object()), " on ")
 	dst = normalise.AppendFields(dst, []normalise.Field{
 		{"alias", e.Key(maxAlias)},
 		{"message", plain(e.MappedOr("message", e.Title(maxMessage-len(severity))+severity), maxMessage)},
-		{"entity", plain(e.MappedOr("entity", human.Join(": ", e.Host(), e.Object())), maxEntity)},
-		{"priority", e.MappedOr("priority", priority)},
+		{"entity", plain(e.MappedOr("entity", place), maxEntity)},
+		{"priority", priority(e)},
 		{"description", plain(e.Details(), maxDescription)},
 		{"source", "SCOM"},
 	})
 	dst = normalise.AppendFields(append(dst[:len(dst)-1], `,"details":`...), details(e))
-	return append(e.AppendMapped(dst, listFields...), '}')
+	return append(e.AppendTags(dst, maxTags, maxTag), '}')
+}
+
+// priority ignores a value of Mapping with which Jira would reject the alert.
+func priority(e *normalise.Event) string {
+	switch mapped := e.MappedOr("priority", ""); {
+	case slices.Contains(priorities, mapped):
+		return mapped
+	case e.Severity >= 3:
+		return "P1"
+	}
+	return "P3"
 }
 
 // details leaves out the fields of Mapping for which there is no room.

@@ -44,6 +44,7 @@ var Type = publisher.Type{
 }
 
 func check(c *publisher.Checker) {
+	c.CheckMappedConstant("priority", priorities)
 	if _, err := closeURL(c.URL); err != nil {
 		c.Fault("Url", "such as https://api.atlassian.com", "%s", err.Error())
 	}
@@ -70,7 +71,7 @@ func open(e publisher.Entry) publisher.Kind {
 		Body:     publisher.BodyObject,
 		Headers:  map[string]string{"Authorization": e.Text(apiKey)},
 		CloseURL: closes,
-		NoFalls:  e.Changes.IsPartial(),
+		Skips:    publisher.SkipsUpdates,
 	}}
 }
 

@@ -2,6 +2,8 @@ package normalise
 
 import (
 	"cmp"
+	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -17,8 +19,21 @@ import (
 // An alarm is an event about the connector itself, and has no Alert.
 
 // SeverityName returns the severity as pagers name it. Chats use the same names.
-func (e *Event) SeverityName() string {
-	return [...]string{"info", "info", "warning", "error", "error", "critical"}[e.Severity]
+func (e *Event) SeverityName() string { return severityNames[e.Severity] }
+
+var severityNames = [...]string{"info", "info", "warning", "error", "error", "critical"}
+
+// SeveritySuffix returns the end of a title that names the severity, such as " (error)", or
+// " (was error)" at an alert's end. It is empty at the end of an alarm, or of an alert that SCOM no
+// longer shows, because their severity is unknown.
+func (e *Event) SeveritySuffix() string {
+	switch {
+	case !e.EndsAlert():
+		return " (" + e.SeverityName() + ")"
+	case e.Alert == nil, e.Alert.Severity == alert.SeverityUnknown:
+		return ""
+	}
+	return " (was " + severityNames[e.OpenSeverity()] + ")"
 }
 
 // OpenSeverity returns the severity that SeverityMap gives the alert while it is open.
@@ -151,15 +166,25 @@ func (e *Event) MappedOr(name, fallback string) string {
 	return fallback
 }
 
-// AppendMapped appends a comma and a JSON member for each of the shape's named fields that Mapping
-// sets.
-func (e *Event) AppendMapped(dst []byte, names ...string) []byte {
-	for _, c := range e.Custom {
-		if c.ofShape && slices.Contains(names, c.Name) {
-			dst = c.appendValue(append(AppendString(append(dst, ','), c.Name), ':'))
+// AppendTags appends a comma and the member "tags", if Mapping gives the shape's field tags a list, or
+// a text with commas. It keeps at most maxTags, each of at most maxChars characters.
+func (e *Event) AppendTags(dst []byte, maxTags, maxChars int) []byte {
+	text := e.MappedOr("tags", "")
+	var values []any
+	if json.Unmarshal([]byte(text), &values) != nil {
+		values = lists.Map(strings.Split(text, ","), func(tag string) any { return tag })
+	}
+
+	var tags []string
+	for _, value := range values {
+		if tag := OneLine(fmt.Sprint(value)); value != nil && tag != "" && len(tags) < maxTags {
+			tags = append(tags, string(AppendString(nil, ClipChars(tag, maxChars))))
 		}
 	}
-	return dst
+	if len(tags) == 0 {
+		return dst
+	}
+	return append(dst, `,"tags":[`+strings.Join(tags, ",")+"]"...)
 }
 
 // AppendUnlessMapped appends a comma and a JSON member, unless text is empty or Mapping has added a

@@ -113,6 +113,10 @@ func (n *Normaliser) MayBeKey(path string) bool {
 	return len(n.keys.fields) == 0 || slices.Contains(n.keys.fields, path)
 }
 
+// MergesByKey reports whether the destination may find an alert again by a key. Otherwise it shows
+// each event as a message.
+func (n *Normaliser) MergesByKey() bool { return !n.cfg.Shape.FixedKey || !n.cfg.Shape.StoresFullClose }
+
 // Identity returns the text that AppendVanished needs to close the alert later. It returns "" if
 // the id is enough, no close is posted, or the close is too large. For a shape with StoresFullClose
 // it is the whole close event, because any field of a webhook's Mapping may be the key, and people

@@ -24,11 +24,8 @@ var shape = &normalise.Shape{
 	ObjectField:     "scom.object",
 }
 
-// listFields are the fields that only Mapping can set. They are sent as it gives them.
-var listFields = []string{"tags"}
-
 func isShapeField(name string) (bool, error) {
-	return slices.Contains([]string{"title", "message", "click", "priority"}, name) || slices.Contains(listFields, name), nil
+	return slices.Contains([]string{"title", "message", "click", "priority", "tags"}, name), nil
 }
 
 // A server turns a message of 4,096 bytes into an attachment, and accepts 8,192 bytes of JSON.
@@ -38,6 +35,8 @@ const (
 	maxLabelBytes   = 300
 	maxLinkBytes    = 2000
 	maxTitleChars   = 200
+	maxTags         = 5
+	maxTagChars     = 30
 )
 
 // ntfy's priorities.
@@ -73,14 +72,11 @@ func appendNotification(dst []byte, e *normalise.Event) []byte {
 		{"host", normalise.ClipEscaped(e.Host(), maxLabelBytes)},
 		{"object", normalise.ClipEscaped(e.Object(), maxLabelBytes)},
 	})
-	return append(e.AppendMapped(dst, listFields...), '}')
+	return append(e.AppendTags(dst, maxTags, maxTagChars), '}')
 }
 
 func defaultTitle(e *normalise.Event) string {
-	if e.EndsAlert() {
-		return e.Title(maxTitleChars)
-	}
-	severity := " (" + e.SeverityName() + ")"
+	severity := e.SeveritySuffix()
 	return e.Title(maxTitleChars-len(severity)) + severity
 }
 

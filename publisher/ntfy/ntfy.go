@@ -55,8 +55,9 @@ func parseTopic(text string) (value, problem string) {
 	return text, ""
 }
 
-// check rejects a topic's own address, at which ntfy would show the JSON as the message.
 func check(c *publisher.Checker) {
+	c.CheckMappedConstant("priority", []string{"1", "2", "3", "4", "5"})
+	// At a topic's own address, ntfy would show the JSON as the message.
 	if u, err := url.Parse(c.URL); err == nil && strings.Trim(u.Path, "/") != "" {
 		c.Fault("Url", "such as https://ntfy.contoso.com", "has a path: give only the server here, and the topic in Topic")
 	}
@@ -69,9 +70,9 @@ type kind struct {
 
 func open(e publisher.Entry) publisher.Kind {
 	hook := publisher.Webhook{
-		Body:    publisher.BodyObject,
-		Fields:  map[string]string{"topic": e.Text(topic)},
-		NoFalls: e.Changes.IsPartial(),
+		Body:   publisher.BodyObject,
+		Fields: map[string]string{"topic": e.Text(topic)},
+		Skips:  publisher.SkipsUpdates,
 	}
 	if e.Has(token) {
 		hook.Headers = map[string]string{"Authorization": e.Text(token)}

@@ -112,7 +112,7 @@ func checkReminders(c *publisher.Checker) {
 }
 
 func open(e publisher.Entry) publisher.Kind {
-	return e.WithOAuth(publisher.OAuth2{Kind: publisher.Webhook{
+	hook := publisher.Webhook{
 		Body:            bodyFormat(e),
 		ListName:        e.Text(wrapName),
 		SuccessStatuses: e.Values[accept.Name].Statuses,
@@ -120,6 +120,9 @@ func open(e publisher.Entry) publisher.Kind {
 		Fields:          e.Members(bodySecrets),
 		CloseURL:        closeAddress(e),
 		NoCloses:        isCreateOnly(e),
-		NoFalls:         e.Has(pages) && e.Changes.IsPartial(),
-	}})
+	}
+	if e.Has(pages) && e.Changes.IsPartial() {
+		hook.Skips = publisher.SkipsFalls
+	}
+	return e.WithOAuth(publisher.OAuth2{Kind: hook})
 }
