@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"scomconnector/cmd/settings"
-	"scomconnector/poller/decide"
 	"scomconnector/poller/pipeline"
 )
 
@@ -14,7 +13,7 @@ func applySendPolicy(c *pipeline.Config, s settings.SendPolicy, stream string) {
 	if stream == settings.StreamEvents {
 		return
 	}
-	c.Changes = decide.Changes(s.Changes)
+	c.Changes = s.Changes
 	c.SendRepeatCounts = s.SendRepeatCounts
 	c.Hold = s.HoldSeconds
 	c.SendSkipped = s.SendSkipped

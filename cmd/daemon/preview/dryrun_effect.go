@@ -163,6 +163,7 @@ func (e *effectCounter) add(a *alert.Alert) {
 	case !prediction.Open, prediction.WouldSend, e.resendsAll:
 	case e.forecast.Reminds(a, inGroups) && (e.forecastInUse == nil || !e.forecastInUse.Reminds(a, e.wasInGroups(a))):
 		e.Reminded++
+	case !e.trial.proposed.MergesByKey(): // sending the alert again would not update its message, but add one
 	case e.trial.ChangesEvent(a), e.missedStateChanges && a.ResolutionState != alert.StateNew:
 		e.Outdated++
 	}

@@ -151,6 +151,9 @@ func inventedAlert() *alert.Alert {
 // goneFields returns the fields that the message has only under the current settings. In a chat,
 // they are lines of the text.
 func (x *Example) goneFields(message publisher.Message) (gone []string) {
+	if x.current.Type != x.proposed.Type { // the types have different fields
+		return nil
+	}
 	if message.JSON == nil {
 		for _, name := range slices.Sorted(maps.Keys(x.current.Mapping)) {
 			if _, stays := x.proposed.Mapping[name]; !stays && strings.HasPrefix(name, "custom_info.") {

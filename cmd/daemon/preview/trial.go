@@ -294,7 +294,7 @@ func (d *Trial) countChangedFields(a *alert.Alert, isOpen bool) {
 			d.fields[field] = f
 		}
 		f.Count++
-		if isOpen && oldValue != "" && d.current.MayBeKey(field) {
+		if isOpen && oldValue != "" && d.current.MayBeKey(field) && d.proposed.MergesByKey() {
 			keyChanged = true
 			d.changedKeyFields[field] = true
 		}

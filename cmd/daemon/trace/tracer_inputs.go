@@ -90,7 +90,7 @@ func reminderPolicy(cfg *settings.Cluster, d settings.Destination) decide.Policy
 	sending := cfg.SendPolicy(d)
 	return decide.Policy{
 		LifeCycle:         d.LifeCycle(),
-		Changes:           decide.Changes(sending.Changes),
+		Changes:           sending.Changes,
 		RemindInterval:    sending.Remind,
 		SyncsAcknowledged: sending.SyncsAcknowledged,
 	}
