@@ -22,6 +22,7 @@ import (
 	"scomconnector/publisher"
 	"scomconnector/publisher/apex"
 	"scomconnector/publisher/azure"
+	"scomconnector/publisher/moogsoft"
 	"scomconnector/test/freeport"
 	"scomconnector/test/rig"
 )
@@ -246,7 +247,7 @@ func (f *fronts) ask(t *testing.T, address string) map[string]string {
 		}
 	}
 	for who, kind := range map[string]publisher.Kind{
-		"LAM": nil, "webhook": publisher.Webhook{}, "APEX": apex.Kind{Key: "key"},
+		"LAM": moogsoft.Kind{}, "webhook": publisher.Webhook{}, "APEX": apex.Kind{Key: "key"},
 		"Azure's log-on": azure.Config{RuleID: "dcr-" + strings.Repeat("0", 32), Stream: "Custom-A",
 			TenantID: "t", ClientID: "c", ClientSecret: "secret", Authority: address},
 	} {

@@ -328,7 +328,7 @@ func (r *Runner) newDestinationTest(d settings.Destination, cfg publisher.Config
 		test.lastOK = spec.destClient.LastOK(endpoint.URL)
 	}
 	test.Server = "LAM " + endpoint.Name
-	if cfg.Kind != nil {
+	if d.Type != settings.TypeLAM {
 		test.Server = "destination " + d.Name
 		endpoint.Name = d.Name
 	}
