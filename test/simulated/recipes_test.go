@@ -324,7 +324,7 @@ func TestWithAWrongKeyAlertsWaitAndNothingElseIsSent(t *testing.T) {
 		v.pass(2 * time.Minute)
 		if v.messages == nil {
 			v.sees("the repair", c.seen)
-		} else if text := fmt.Sprint(v.messages()); strings.Count(text, "Closed: Disk full") != 1 || strings.Count(text, "New: ") != 1 {
+		} else if text := fmt.Sprint(v.messages()); strings.Count(text, "and closed: Disk full") != 1 || strings.Count(text, "New: ") != 1 {
 			v.t.Errorf("got %s, want the two alerts", text)
 		}
 		if n := len(v.server.Received()); n > 2 {
