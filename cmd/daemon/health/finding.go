@@ -142,7 +142,7 @@ func (f finding) withWording(facts wording.Facts) finding {
 	facts.Subject = cmp.Or(facts.Subject, f.Subject)
 	facts.Server = cmp.Or(facts.Server, f.server)
 	facts.Reason = f.reason.Wording().Headline.Fill(facts)
-	facts.Advice = cmp.Or(facts.Advice, f.reason.RemedyAt(cmp.Or(facts.Server, facts.Subject)))
+	facts.Advice = cmp.Or(facts.Advice, f.reason.RemedyAt(cmp.Or(facts.Server, facts.Receiver, facts.Subject)))
 
 	row := f.Cause.Wording()
 	f.headline = row.Headline.Fill(facts)
