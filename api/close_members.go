@@ -2,13 +2,12 @@ package api
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"io"
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/lists"

@@ -1,11 +1,10 @@
 package api
 
 import (
+	jsonv1 "encoding/json"
+	"encoding/json/v2"
 	"net/http"
 	"strings"
-
-	"github.com/go-json-experiment/json"
-	jsonv1 "github.com/go-json-experiment/json/v1"
 
 	v1 "scomconnector/api/v1"
 )

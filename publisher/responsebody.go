@@ -3,13 +3,12 @@ package publisher
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"maps"
 	"mime"
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // bodyKind is the format of a response body, which may differ from its Content-Type.

@@ -18,7 +18,7 @@ jobs:
     timeout-minutes: 90
     # .ci/run needs Debian's packages, and its tests make network and mount namespaces.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
@@ -41,7 +41,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
       - run: go test -timeout 30m ./api/... ./cluster/... ./cmd/... ./poller/... ./publisher/...
 
   vulnerabilities:
@@ -54,7 +54,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - name: Scan, and fail without the database
         shell: bash # with pipefail

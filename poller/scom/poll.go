@@ -3,13 +3,12 @@ package scom
 import (
 	"cmp"
 	"context"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/auth"

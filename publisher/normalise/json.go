@@ -1,10 +1,9 @@
 package normalise
 
 import (
+	"encoding/json/jsontext"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // AppendString appends s as a JSON string. Invalid UTF-8 becomes U+FFFD, because one such byte

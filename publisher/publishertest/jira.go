@@ -2,6 +2,7 @@ package publishertest
 
 import (
 	"cmp"
+	jsonv2 "encoding/json/v2"
 	"fmt"
 	"maps"
 	"net/http"
@@ -11,8 +12,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	jsonv2 "github.com/go-json-experiment/json"
 )
 
 const (

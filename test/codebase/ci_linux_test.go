@@ -13,7 +13,7 @@ import (
 
 // failingModule has a package for each way in which `go test` fails, and one that passes.
 func failingModule(t *testing.T) (dir string) {
-	files := fstest.MapFS{"go.mod": {Data: []byte("module scratch\n\ngo 1.26\n")}}
+	files := fstest.MapFS{"go.mod": {Data: []byte("module scratch\n\ngo 1.27\n")}}
 	for name, body := range map[string]string{
 		"passes":  ``,
 		"fails":   `t.Run("seed=42", func(t *testing.T) { for i := range 500 { t.Log("noise", i) }; t.Error("alert lost"); t.Log("a log") })`,

@@ -2,12 +2,11 @@ package preview
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"maps"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"

@@ -1,12 +1,11 @@
 package rest
 
 import (
+	"encoding/json/v2"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 )
 
 // column identifies a member of a row's JSON object.

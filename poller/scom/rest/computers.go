@@ -1,13 +1,12 @@
 package rest
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 const (

@@ -1,12 +1,11 @@
 package rest
 
 import (
+	"encoding/json/v2"
 	"maps"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"scomconnector/poller/alert"
 )

@@ -2,10 +2,9 @@ package rest
 
 import (
 	"bytes"
+	"encoding/json/v2"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 
 	"scomconnector/poller/alert"
 )

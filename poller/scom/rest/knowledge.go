@@ -2,6 +2,7 @@ package rest
 
 import (
 	"cmp"
+	"encoding/json/v2"
 	"fmt"
 	"maps"
 	"regexp"
@@ -10,7 +11,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/go-json-experiment/json"
 	"golang.org/x/net/html"
 
 	"scomconnector/poller/kit/human"

@@ -2,11 +2,10 @@ package rest
 
 import (
 	"cmp"
+	"encoding/json/v2"
 	"fmt"
 	"net/http"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 
 	"scomconnector/poller/alert"
 )

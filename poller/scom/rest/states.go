@@ -1,11 +1,10 @@
 package rest
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"maps"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 
 	"scomconnector/poller/alert"
 )

@@ -2,12 +2,11 @@ package rest
 
 import (
 	"cmp"
+	"encoding/json/v2"
 	"net/http"
 	"path"
 	"regexp"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"

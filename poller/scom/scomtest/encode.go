@@ -3,6 +3,7 @@ package scomtest
 import (
 	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"hash/fnv"
 	"maps"
 	"math/rand/v2"
@@ -10,8 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Shape selects the JSON format of responses, in the points where servers, releases and scripts are
