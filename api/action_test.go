@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -39,9 +40,7 @@ func press(t *testing.T, h http.Handler, target string, more url.Values, change 
 		t.Fatalf("%s has no form", target)
 	}
 	v.Set("code", found[1])
-	for name, values := range more {
-		v[name] = values
-	}
+	maps.Copy(v, more)
 	form := []func(*http.Request){
 		header("Content-Type", "application/x-www-form-urlencoded"), header("Origin", "http://localhost:8085"), header("Sec-Fetch-Site", "same-origin"),
 	}

@@ -124,9 +124,9 @@ func (p *parsedClose) setID(m jsonMember) error {
 
 	group := ""
 	guid := text
-	if i := strings.LastIndex(text, "::"); i > 0 {
-		group = text[:i]
-		guid = text[i+len("::"):]
+	if before, after, found := strings.CutLast(text, "::"); found && before != "" {
+		group = before
+		guid = after
 	}
 	id, err := alert.ParseID(guid)
 	if err != nil || id.IsZero() {

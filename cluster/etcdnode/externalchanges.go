@@ -59,7 +59,7 @@ func (t *term) revertExternalChanges() {
 		case key == keyEpoch && control.epoch != nil:
 			batch.extraOps = append(batch.extraOps, put(key, control.epoch.Value))
 		case dir+"/" == dirBase, dir+"/" == dirDelta, dir+"/" == dirParked:
-			store, _, ok := cutLast(rest)
+			store, _, ok := strings.CutLast(rest, "/")
 			if name := pipelineOf(t.draft.stores, store); ok && name != "" && !slices.Contains(batch.rewrites, name) {
 				batch.rewrites = append(batch.rewrites, name)
 				batch.parts = append(batch.parts, state.Part{Kind: state.PartPipeline, Pipeline: name})
@@ -74,12 +74,4 @@ func (t *term) revertExternalChanges() {
 	}
 
 	t.stopOnError(batch.write())
-}
-
-func cutLast(s string) (before, after string, ok bool) {
-	i := strings.LastIndexByte(s, '/')
-	if i < 0 {
-		return s, "", false
-	}
-	return s[:i], s[i+1:], true
 }

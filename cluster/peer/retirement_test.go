@@ -267,14 +267,12 @@ func TestFailedSaveIsLoggedOnceAndRepeated(t *testing.T) {
 		p, calls := portOf("primary", ms)
 		var log bytes.Buffer
 		go p.AnnounceRetirements(t.Context(), hclog.New(&hclog.LoggerOptions{Output: &log}))
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		if got := strings.Count(log.String(), "cannot be saved"); got != 1 || calls.Load() == 0 {
 			t.Errorf("got %d warnings and %d calls, want one and some", got, calls.Load())
 		}
 		os.Mkdir(dir, 0o700)
-		time.Sleep(announceInterval)
-		synctest.Wait()
+		synctest.Sleep(announceInterval)
 		if !mustLoad(t, dir, "primary").IsRetired("old") {
 			t.Error("the list was not saved")
 		}

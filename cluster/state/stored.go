@@ -312,12 +312,12 @@ func putPipeline(s *State, part Part, _ uint64, r *reader) error {
 }
 
 func parsePipelineAndKey(p *Part, rest string) error {
-	i := strings.LastIndexByte(rest, '/')
-	if i < 0 {
+	pipeline, id, found := strings.CutLast(rest, "/")
+	if !found {
 		return errShort
 	}
-	key, err := alert.ParseID(rest[i+1:])
-	p.Pipeline = rest[:i]
+	key, err := alert.ParseID(id)
+	p.Pipeline = pipeline
 	p.Key = key
 	return err
 }

@@ -266,8 +266,7 @@ func (p *settingsChange) apply(t terminal) error {
 
 	applied, err := p.testAndApply(t)
 	if err != nil {
-		var hinted hintedError
-		if errors.As(withHint(err), &hinted) {
+		if hinted, ok := errors.AsType[hintedError](withHint(err)); ok {
 			return hintedError{err: p.relabelError(err), hint: hinted.hint}
 		}
 		return err

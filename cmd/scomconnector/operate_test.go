@@ -136,7 +136,7 @@ func TestChangingTheSettingsOfARunningCluster(t *testing.T) {
 			}
 		}
 		args := []string{"config"}
-		for _, a := range strings.Fields(c.args) {
+		for a := range strings.FieldsSeq(c.args) {
 			args = append(args, strings.ReplaceAll(a, "FILE", file))
 		}
 		if c.code != 2 {

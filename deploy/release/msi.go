@@ -18,6 +18,7 @@ import (
 	"strings"
 	"text/template"
 	"time"
+	"uuid"
 )
 
 // msiData is the data for the templates in msiTemplateDir.
@@ -205,7 +206,7 @@ func derivedGUID(parts ...string) string {
 	sum := sha256.Sum256([]byte("scomconnector\x00" + strings.Join(parts, "\x00")))
 	sum[6] = sum[6]&0x0f | 0x80 // UUID version 8: custom
 	sum[8] = sum[8]&0x3f | 0x80 // the standard variant
-	return fmt.Sprintf("%x-%x-%x-%x-%x", sum[:4], sum[4:6], sum[6:8], sum[8:10], sum[10:16])
+	return uuid.UUID(sum[:16]).String()
 }
 
 // rowID returns an ID for name that is short enough to be the key of a row in an MSI table.

@@ -119,7 +119,7 @@ func (u unitKeys) checkAccess(path string) *Denial {
 // applies access lists and groups.
 func (u unitKeys) impersonate(account *user.User) error {
 	ids, _ := account.GroupIds() // if the lookup fails, the account's other groups are ignored
-	for _, name := range strings.Fields(strings.Join(slices.Concat(u["Group"], u["SupplementaryGroups"]), " ")) {
+	for name := range strings.FieldsSeq(strings.Join(slices.Concat(u["Group"], u["SupplementaryGroups"]), " ")) {
 		if g, err := user.LookupGroup(name); err == nil {
 			name = g.Gid
 		}

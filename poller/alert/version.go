@@ -1,10 +1,10 @@
 package alert
 
 import (
-	"encoding/hex"
 	"fmt"
 	"strings"
 	"time"
+	"uuid"
 
 	"scomconnector/poller/kit/human"
 )
@@ -14,49 +14,24 @@ type ID [16]byte
 
 // ParseID reads a GUID: braces and case are ignored, dashes are optional.
 func ParseID(s string) (ID, error) {
-	var id ID
 	t := strings.TrimSpace(s)
 	if len(t) > 1 && t[0] == '{' && t[len(t)-1] == '}' {
 		t = t[1 : len(t)-1]
 	}
-	var digits [32]byte
-	switch len(t) {
-	case 36:
-		if t[8] != '-' || t[13] != '-' || t[18] != '-' || t[23] != '-' {
-			return ID{}, fmt.Errorf("%q is not a GUID", human.Clip(s, 64))
-		}
-		n := copy(digits[:], t[0:8])
-		n += copy(digits[n:], t[9:13])
-		n += copy(digits[n:], t[14:18])
-		n += copy(digits[n:], t[19:23])
-		copy(digits[n:], t[24:36])
-	case 32:
-		copy(digits[:], t)
-	default:
+	id, err := uuid.Parse(t)
+	if err != nil {
 		return ID{}, fmt.Errorf("%q is not a GUID", human.Clip(s, 64))
 	}
-	if _, err := hex.Decode(id[:], digits[:]); err != nil {
-		return ID{}, fmt.Errorf("%q is not a GUID", human.Clip(s, 64))
-	}
-	return id, nil
+	return ID(id), nil
 }
 
 // String prints the GUID in lower case with dashes, as SCOM does.
-func (id ID) String() string { return string(id.Append(nil)) }
+func (id ID) String() string { return uuid.UUID(id).String() }
 
 // Append appends the result of String to dst.
 func (id ID) Append(dst []byte) []byte {
-	var text [36]byte
-	hex.Encode(text[0:8], id[0:4])
-	hex.Encode(text[9:13], id[4:6])
-	hex.Encode(text[14:18], id[6:8])
-	hex.Encode(text[19:23], id[8:10])
-	hex.Encode(text[24:36], id[10:16])
-	text[8] = '-'
-	text[13] = '-'
-	text[18] = '-'
-	text[23] = '-'
-	return append(dst, text[:]...)
+	dst, _ = uuid.UUID(id).AppendText(dst) // never fails
+	return dst
 }
 
 // IsZero reports whether the id was never set.

@@ -94,8 +94,7 @@ func (r *rig) end() {
 
 // pass lets time go by.
 func (r *rig) pass(d time.Duration) {
-	time.Sleep(d) // in a bubble: the fake clock's
-	synctest.Wait()
+	synctest.Sleep(d) // in a bubble: the fake clock's
 }
 
 // delivered checks that the LAM has the newest visible version of every alert, as the last one of its id.

@@ -390,8 +390,7 @@ func (r *rig) begin() {
 
 // pass lets time go by.
 func (r *rig) pass(d time.Duration) {
-	time.Sleep(d) // on synctest's fake clock
-	synctest.Wait()
+	synctest.Sleep(d) // on synctest's fake clock
 }
 
 // end ends the term and checks what always holds.

@@ -205,8 +205,8 @@ func isHostName(s string) bool {
 	}
 
 	s = strings.TrimSuffix(s, ".")
-	dot := strings.LastIndexByte(s, '.')
-	if dot < 0 || isCommonName(s) {
+	_, lastLabel, hasDot := strings.CutLast(s, ".")
+	if !hasDot || isCommonName(s) {
 		return false
 	}
 
@@ -224,7 +224,7 @@ func isHostName(s string) bool {
 			return false
 		}
 	}
-	return isTopLevel(s[dot+1:])
+	return isTopLevel(lastLabel)
 }
 
 // isTopLevel reports whether a host name may end with label. Numbers and common file extensions do

@@ -17,17 +17,16 @@ import (
 // a label of two letters is more likely a country code.
 func cutInstance(a *alert.Alert) (server, instance string) {
 	host, rule := rawHostOf(a)
-	dot := strings.LastIndexByte(host, '.')
+	server, lastLabel, hasDot := strings.CutLast(host, ".")
 	isFromObject := rule == rulePath || rule == ruleObjectName
-	if dot < 0 || !isFromObject || a.IsAboutWatcher() {
+	if !hasDot || !isFromObject || a.IsAboutWatcher() {
 		return host, ""
 	}
 
-	lastLabel := host[dot+1:]
-	if len(lastLabel) <= 2 || strings.ContainsFunc(lastLabel, unicode.IsLower) || !isHostName(host[:dot]) {
+	if len(lastLabel) <= 2 || strings.ContainsFunc(lastLabel, unicode.IsLower) || !isHostName(server) {
 		return host, ""
 	}
-	return host[:dot], lastLabel
+	return server, lastLabel
 }
 
 // certainInstanceSuffix matches only endings that no domain has. Capitals alone prove nothing, as

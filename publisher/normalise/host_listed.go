@@ -45,7 +45,7 @@ func firstPathPart(a *alert.Alert) string {
 // mayHaveInstance reports whether name may be a server followed by an instance. It accepts any
 // instance name that SQL Server allows, such as A, LOG or DB$1.
 func mayHaveInstance(name string) bool {
-	server, last, hasDot := cutLastLabel(name)
+	server, last, hasDot := strings.CutLast(name, ".")
 	isInvalidInInstance := func(r rune) bool { return !isLabelRune(r) && r != '$' && r != '#' }
 	if !hasDot || last == "" || strings.ContainsFunc(last, isInvalidInInstance) || isCommonName(name) {
 		return false
@@ -56,21 +56,13 @@ func mayHaveInstance(name string) bool {
 	return isLabel(server) || isHostName(server)
 }
 
-func cutLastLabel(name string) (before, last string, hasDot bool) {
-	dot := strings.LastIndexByte(name, '.')
-	if dot < 0 {
-		return name, "", false
-	}
-	return name[:dot], name[dot+1:], true
-}
-
 // ListedComputer resolves the result of AmbiguousHostName to a listed computer, spelled as in the
 // alert. It returns "" if isListed rejects the name both with and without its last label.
 func ListedComputer(name string, isListed func(string) bool) string {
 	if isListed(name) {
 		return name
 	}
-	if server, _, _ := cutLastLabel(name); isListed(server) {
+	if server, _, _ := strings.CutLast(name, "."); isListed(server) {
 		return server
 	}
 	return ""

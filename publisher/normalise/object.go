@@ -160,11 +160,11 @@ func cutPath(path string) (first, rest string) {
 // labelAfter returns the last label of name, if name consists of the full host name and one more
 // label. Otherwise it returns "".
 func labelAfter(name, host string) string {
-	dot := strings.LastIndexByte(name, '.')
-	if dot < 0 || !strings.Contains(host, ".") || !strings.EqualFold(name[:dot], host) {
+	before, label, hasDot := strings.CutLast(name, ".")
+	if !hasDot || !strings.Contains(host, ".") || !strings.EqualFold(before, host) {
 		return ""
 	}
-	return name[dot+1:]
+	return label
 }
 
 // sameHost reports whether two names are equal, or one is the other without its domain.

@@ -19,7 +19,7 @@ import (
 )
 
 // peerName is the program that ours is compared with; peer/go.mod has its version.
-const peerName = "Benthos 4.60.0"
+const peerName = "Benthos 4.80.0"
 
 // peerSettings have Benthos make the same events of the same rows, in requests of the same size. It gets each row on a line of its own, which
 // it reads faster than SCOM's answer; it remembers nothing, so what was sent before a crash would be sent again.

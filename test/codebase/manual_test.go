@@ -175,7 +175,7 @@ func TestTheManualsCommandLinesAreReal(t *testing.T) {
 		for _, block := range p.Blocks {
 			for line := range strings.Lines(block) {
 				line, _, _ = strings.Cut(strings.TrimSpace(line), "  #")
-				for _, part := range strings.Split(line, "&&") {
+				for part := range strings.SplitSeq(line, "&&") {
 					if m := commandLine.FindStringSubmatch(strings.TrimSpace(part)); m != nil && !strings.Contains(part, "go build") {
 						check(part, m[1], m[2])
 					}

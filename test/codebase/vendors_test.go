@@ -28,7 +28,7 @@ func TestOnlyATypesPackageNamesItsVendor(t *testing.T) {
 	}
 
 	isExempt := regexp.MustCompile(`^publisher/|^test/|test/[^/]+$|/demo`).MatchString
-	for _, name := range strings.Fields(string(out)) {
+	for name := range strings.FieldsSeq(string(out)) {
 		name = strings.TrimPrefix(name, "scomconnector/")
 		if isExempt(name) || slices.Contains(mayNameAVendor, name) {
 			continue

@@ -181,8 +181,7 @@ func awaitExit(pr *rig.Process, limit time.Duration) (code int, log string) {
 	}
 	pr.Cmd = nil
 	b, _ := os.ReadFile(filepath.Join(pr.Dir, "log"))
-	var ee *exec.ExitError
-	if errors.As(pr.Err, &ee) {
+	if ee, ok := errors.AsType[*exec.ExitError](pr.Err); ok {
 		return ee.ExitCode(), string(b)
 	}
 	return 0, string(b)

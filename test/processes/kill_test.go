@@ -3,6 +3,7 @@ package processes
 import (
 	"bytes"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -52,9 +53,7 @@ func (w *tripwire) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 		kill()
 		panic(http.ErrAbortHandler)
 	}
-	for k, v := range rec.Header() {
-		rw.Header()[k] = v
-	}
+	maps.Copy(rw.Header(), rec.Header())
 	rw.WriteHeader(rec.Code)
 	rw.Write(rec.Body.Bytes())
 }

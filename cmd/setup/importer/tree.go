@@ -102,11 +102,11 @@ func (im *importer) set(path, value string) error {
 }
 
 func splitKeyPath(path string) (parent, name string, nested bool) {
-	i := strings.LastIndexByte(path, '.')
-	if i < 0 {
+	parent, name, nested = strings.CutLast(path, ".")
+	if !nested {
 		return "", path, false
 	}
-	return path[:i], path[i+1:], true
+	return parent, name, true
 }
 
 // indentOf returns a line break and the indentation with which e ends, without e's comments.

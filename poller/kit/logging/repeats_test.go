@@ -77,8 +77,7 @@ func TestWhatWasKeptBackOnceIsToldAsItWas(t *testing.T) {
 			time.Sleep(2 * time.Second)
 		}
 		out.Reset()
-		time.Sleep(minCountDelay)
-		synctest.Wait()
+		synctest.Sleep(minCountDelay)
 		if got, want := out.String(), "[INFO]  scomconnector: an endpoint can be used again endpoint=4: said=2000-01-01T00:00:08Z\n"; !strings.HasSuffix(got, want) {
 			t.Errorf("after %v it says %q, want %q", minCountDelay, got, want)
 		}
@@ -100,8 +99,7 @@ func TestAStutterIsOneLine(t *testing.T) {
 		if n := strings.Count(out.String(), "\n"); n != 2 {
 			t.Errorf("two tries make %d lines, want 2:\n%s", n, out.String())
 		}
-		time.Sleep(minCountDelay)
-		synctest.Wait()
+		synctest.Sleep(minCountDelay)
 		if !strings.Contains(out.String(), `times=6 last="writing back`) {
 			t.Errorf("it does not say how often:\n%s", out.String())
 		}
@@ -120,8 +118,7 @@ func TestWhatIsSaidAgainAndAgainIsCounted(t *testing.T) {
 			log.Warn("console failed", "console", "scom1", "error", fmt.Sprintf("HTTP 50%d after %d ms", i%4, i))
 			time.Sleep(time.Second)
 		}
-		time.Sleep(2 * minCountDelay)
-		synctest.Wait()
+		synctest.Sleep(2 * minCountDelay)
 		told := out.String()
 		if n := lines(); n != maxWrites+6 { // after 1, 3, 7, 15, 31 and 61 minutes
 			t.Errorf("an hour makes %d lines, want %d:\n%s", n, maxWrites+6, told)
@@ -142,8 +139,7 @@ func TestWhatIsSaidAgainAndAgainIsCounted(t *testing.T) {
 		if n := lines(); n != 60 {
 			t.Errorf("%d lines, want all 60", n)
 		}
-		time.Sleep(3 * maxCountDelay)
-		synctest.Wait()
+		synctest.Sleep(3 * maxCountDelay)
 		lines()
 		log.Warn("console failed", "console", "scom1", "error", "HTTP 503 after 1 ms")
 		if n := lines(); n != 1 {

@@ -3,7 +3,6 @@ package scomtest
 import (
 	"cmp"
 	"encoding/binary"
-	"encoding/hex"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -12,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"uuid"
 )
 
 // Options describes a management group. The zero value is a healthy SCOM 2022.
@@ -452,20 +452,10 @@ func (a *Alert) setState(state int, by string, now time.Time) {
 
 // newGUID returns a random GUID in the format that SCOM prints.
 func newGUID(r *rand.Rand) string {
-	var b [16]byte
+	var b uuid.UUID
 	binary.BigEndian.PutUint64(b[:8], r.Uint64())
 	binary.BigEndian.PutUint64(b[8:], r.Uint64())
 	b[6] = b[6]&0x0f | 0x40
 	b[8] = b[8]&0x3f | 0x80
-	var s [36]byte
-	hex.Encode(s[:8], b[:4])
-	hex.Encode(s[9:13], b[4:6])
-	hex.Encode(s[14:18], b[6:8])
-	hex.Encode(s[19:23], b[8:10])
-	hex.Encode(s[24:], b[10:])
-	s[8] = '-'
-	s[13] = '-'
-	s[18] = '-'
-	s[23] = '-'
-	return string(s[:])
+	return b.String()
 }

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"uuid"
 )
 
 // GroupID returns the id of the SCOM group with this full name, which is its key in Options.Groups.
@@ -17,7 +18,7 @@ func GroupID(name string) string {
 		return strings.ToLower(name)
 	}
 	b := md5.Sum([]byte(name)) //nolint:gosec // see above
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+	return uuid.UUID(b).String()
 }
 
 // resolveGroupID returns the full name of the group that a query's groupId refers to. It returns ""

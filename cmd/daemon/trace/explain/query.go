@@ -102,7 +102,7 @@ func zoneOf(q v1.TraceQuery, nodeZone *time.Location) *time.Location {
 // before it.
 func splitWords(text string) []string {
 	var words []string
-	for _, word := range strings.Fields(strings.ReplaceAll(text, `"`, " ")) {
+	for word := range strings.FieldsSeq(strings.ReplaceAll(text, `"`, " ")) {
 		if last := len(words) - 1; last >= 0 && strings.ContainsAny(word[:1], "aApP") &&
 			time12Pattern.MatchString(words[last]+word) {
 			words[last] += word
