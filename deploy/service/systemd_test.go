@@ -182,7 +182,7 @@ func TestWhatANodeSaidLastIsItsErrorWithTheCure(t *testing.T) {
 		"the log is in /x\n": "",
 		"the log is in /x\nerror: open /x/key: permission denied\nhint: do it\n": "error: open /x/key: permission denied\nhint: do it",
 		"error: a\nhint: of a\nthe log is in /x\nerror: b:\nc\n":                 "error: b:\nc",
-		"an error: in the middle": "",
+		"an error: in the middle":                                                "",
 	} {
 		if got := lastErrorIn(journal); got != want {
 			t.Errorf("%q: got %q, want %q", journal, got, want)
