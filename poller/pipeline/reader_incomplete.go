@@ -39,8 +39,10 @@ func (r *reader) awaitsGroups(missing string) (waits bool) {
 }
 
 // onHostStatus stores the state of SCOM's list of computers, from which the hosts of alerts are
-// derived. It schedules a reconcile, which evaluates all open alerts again, in two cases: the list
-// has changed the host of some alerts, or rows that keepsEarlierDecision has skipped are now due.
+// derived. It schedules a reconcile, which evaluates all open alerts again, in three cases:
+//   - the list has changed the host of some alerts;
+//   - rows that keepsEarlierDecision has skipped are now due;
+//   - the alerts of dead servers can be read again, and the cursor may have passed some.
 //
 // Known limit: suppose that the list is unavailable at a pager's first start. Once the list is
 // read, the host of an older alert (such as an alert of a named instance) can change, and match the
@@ -52,7 +54,8 @@ func (r *reader) onHostStatus(status alert.HostStatus) {
 	hostsChanged := r.hostStatus != nil && r.hostStatus.Revision != status.Revision
 	waitIsOver := status.ListFault == "" || time.Since(r.start.startedAt) >= computerListTimeout
 	skippedRowsDue := r.keptEarlierDecision && waitIsOver
-	if hostsChanged || skippedRowsDue {
+	watchersAreBack := r.hostStatus != nil && r.hostStatus.WatchersFault != "" && status.WatchersFault == ""
+	if hostsChanged || skippedRowsDue || watchersAreBack {
 		r.keptEarlierDecision = false
 		r.reconciler.requirePass()
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	cause "scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/testmain"
 )
@@ -174,4 +175,34 @@ func TestAnAlertWithAGuessedHostIsEvaluatedAgainAfterARestart(t *testing.T) {
 			s.expect(to, database, "open")
 		})
 	}
+}
+
+func TestADeadServerHasArrivedWhenTheStatusStopsMissingIt(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	adjustedStory(t, 3, lam, func(d *destination) { d.groups = []string{backends} }, func(s *site, to destination) {
+		isMissed := func() bool {
+			_, status := s.leader()
+			return wordingtest.HasExplanation(status.Verdict.Text, cause.CauseNoWatchers)
+		}
+		leader, _ := s.leader()
+		s.console.SetFaults(scomtest.Faults{Path: scomtest.ComputersPath, Status: 500})
+		s.excused.add(10 * time.Minute)
+		s.kill(leader) // the next leader has no list
+		s.pass(moment)
+		dead := s.raiseAs(ofWatcher, scomtest.Alert{PrincipalName: db1, Severity: scomtest.Error})
+		for range 5 { // later alerts move the cursor, so that no poll returns the dead server's
+			s.pass(time.Minute)
+			s.raiseAs(ofAgent, scomtest.Alert{PrincipalName: app2, Severity: scomtest.Error})
+		}
+		if !isMissed() {
+			s.fail(dead.name, "the status does not say that dead servers are missing")
+		}
+
+		s.console.SetFaults(scomtest.Faults{})
+		for began := time.Now(); isMissed() && time.Since(began) < 5*time.Minute; {
+			synctest.Sleep(time.Second)
+		}
+		synctest.Sleep(5 * time.Second)
+		s.expect(to, dead, "open")
+	})
 }
