@@ -5,15 +5,16 @@ import (
 	"reflect"
 )
 
-// Limits of one evaluation. They are needed because expr's own budget counts only the elements of
-// lists. Work is counted, not timed, so that an alert gives the same result on every node.
+// Limits of one evaluation. They are needed because expr's own budget counts no work, and counts a
+// map like a byte. Work is counted, not timed, so that an alert gives the same result on every node.
 const (
 	maxCreatedBytes = 32 << 20
 	maxSteps        = 128 << 20 // a step is about the work of reading one byte
 	// maxResultBytes is by how much a result may exceed twice the size of its input. Results are
 	// limited because all results of a Mapping are in memory at once.
 	maxResultBytes = 256 << 10
-	elementBytes   = 16 // assumed size of one element of a list or map
+	elementBytes   = 16  // assumed size of one element of a list or map
+	emptyMapBytes  = 320 // assumed size of a map without its elements
 )
 
 var (

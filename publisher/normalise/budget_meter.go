@@ -77,6 +77,8 @@ func (m costMeter) chargeOperator(x *ast.BinaryNode) {
 		if !isLiteral(x.Left) && !isLiteral(x.Right) { // the shorter operand bounds the work
 			m.charge(readCost, &x.Left, &x.Right)
 		}
+	case "..":
+		m.charge(rangeCost, &x.Left, &x.Right)
 	case "contains", "in":
 		m.charge(searchCost, &x.Left, &x.Right)
 	case "matches":
@@ -96,14 +98,29 @@ func (m costMeter) chargeLoop(body *ast.Node, comparesResults bool) {
 		return
 	}
 	nodes := 0
-	walk(body, func(*ast.Node) { nodes++ })
+	createdBytes := 4 * elementBytes
+	walk(body, func(node *ast.Node) {
+		nodes++
+		createdBytes += literalBytes(*node)
+	})
 	m.charge(func(b *budget, result []any) {
 		b.chargeSteps(nodes, nodeSteps)
-		b.chargeMemory(4, elementBytes)
+		b.chargeMemory(1, createdBytes)
 		if comparesResults {
 			b.chargeSteps(elementBytes+b.chargeRead(result), sortSteps)
 		}
 	}, body)
+}
+
+// literalBytes estimates the memory of a list or map that the node spells out. It is 0 for other nodes.
+func literalBytes(node ast.Node) int {
+	switch x := node.(type) {
+	case *ast.ArrayNode:
+		return len(x.Nodes) * elementBytes
+	case *ast.MapNode:
+		return emptyMapBytes + 2*len(x.Pairs)*elementBytes
+	}
+	return 0
 }
 
 // charge wraps each operand in a call that pushes its value onto the budget's stack. The call for
@@ -175,6 +192,10 @@ func readCost(b *budget, operands []any) { b.chargeRead(operands) }
 // copyCost returns the cost of a result that is about growth times as large as the operands.
 func copyCost(growth int) costFunc {
 	return func(b *budget, operands []any) { b.chargeMemory(growth, b.chargeRead(operands)) }
+}
+
+func rangeCost(b *budget, bounds []any) {
+	b.chargeMemory(runtime.ToInt(bounds[1])-runtime.ToInt(bounds[0]), elementBytes)
 }
 
 func searchCost(b *budget, operands []any) {

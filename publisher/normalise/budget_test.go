@@ -41,6 +41,7 @@ func TestNoEvaluationExhaustsMemoryOrTime(t *testing.T) {
 		`toJSON(reduce(1..30000, [#acc], []))`, `uniq(1..90000)`, `let l = 1..90000; count(l, -# in l)`, `let l = 1..90000; count(l, sum(l) > 0)`,
 		`count(1..90000, description contains 'x')`, `sortBy(1..40000, description)`, `trim(description, description + 'ä')`,
 		`description matches '(.?.?){1000}x'`, `name matches repeat('a{1000}', 2000)`, `map(1..40000, timezone('UTC'))`,
+		`len(1..9000000)`, `len(map(1..300000, ({a: #})))`, `len(map(1..200000, [#, #, #, #, #, #, #, #, #, #]))`,
 	} {
 		x, err := alertLanguage.compileMappingValue(text)
 		if err == nil {
@@ -75,6 +76,7 @@ func TestTheBudgetChangesNoResult(t *testing.T) {
 		`sortBy(uniq(split(name, '')), #, 'desc')`, `groupBy(1..9, # % 2)`, `sum([repeatCount, 2]) + 0.5`, `name[1:len(name) - 1]`,
 		`description matches '(?i)sql|exchange'`, `any(['x', 'w.rds'], description matches #)`, `0 < len(name + name) < 999 ?: false`,
 		`len(name) in 1..999999`, `first(map(filter(1..9, # > 3), # + 1))`, `any(1..3, # > 5) or any(1..3, # > 2)`, `count(1..9, # > 2) > 3`,
+		`toJSON({text: description, again: description})`, `description + description + description`, `merge({a: name}, {b: 1})`,
 	} {
 		plain, err := expr.Compile(text, expr.Env(alertLanguage.mappingEnv))
 		if err != nil {

@@ -25,7 +25,6 @@ import (
 const (
 	MaxExpressionBytes = 4096
 	maxExpressionNodes = 1000
-	maxCreatedElements = 100_000 // per evaluation; enforced by expr's VM
 )
 
 // expression is a compiled expression from the settings, with the results of its analysis.

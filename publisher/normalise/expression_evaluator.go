@@ -24,7 +24,7 @@ type evaluator struct {
 
 func (l *language) newEvaluator(cfg *Config) *evaluator {
 	ev := &evaluator{cfg: cfg}
-	ev.vm.MemoryBudget = maxCreatedElements
+	ev.vm.MemoryBudget = maxCreatedBytes // the VM's default would refuse what budget allows
 	ev.filterEnv = &ev.alertEnv.fields
 	ev.mappingEnv = &ev.alertEnv
 	if l == &scomEventLanguage {

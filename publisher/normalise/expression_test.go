@@ -145,7 +145,7 @@ func TestMappingThatFailsLeavesTheDefaultAndSaysSo(t *testing.T) {
 		{"source", `[1, "x"][0]`, "source: gave 1 (int), not text"},
 		{"signature", `customField3`, "signature: gave an empty text; alerts would be folded into one"},
 		{"custom_info.x", `0.0 / 0`, "custom_info.x: gave NaN, which JSON cannot hold"},
-		{"custom_info.x", `len(repeat(name, 100000))`, "custom_info.x: memory budget exceeded"},
+		{"custom_info.x", `len(repeat(description, 999999))`, "custom_info.x: memory budget exceeded"},
 	} {
 		want := decode(t, compile(t, settings()), typical())
 		cfg := settings()
