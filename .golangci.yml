@@ -36,6 +36,9 @@ linters:
         - ifElseChain # a chain that reads as prose beats a switch true
   exclusions:
     rules:
+      # Operators type the public key of sealed secrets on a command line. A post-quantum one has 2,000 characters.
+      - text: 'SA1019: .*age\.\w+X25519'
+        linters: [staticcheck]
       # Tests check the error of the step they test; set-up that fails shows in the next line.
       - path: _test\.go
         linters: [errcheck, noctx, unparam, bodyclose]

@@ -97,7 +97,7 @@ func topLevelObjects(body []byte) (objects []jsonObject) {
 				objects[len(objects)-1][name] = json.RawMessage(`"..."`) // a list of errors can be very long
 				return objects
 			}
-			objects[len(objects)-1][name] = json.RawMessage(value.Clone())
+			objects[len(objects)-1][name] = value.Clone()
 		}
 	}
 }

@@ -20,7 +20,7 @@ import (
 )
 
 // nfpm is the tool that builds debs and rpms.
-const nfpm = "github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2"
+const nfpm = "github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.1"
 
 // nfpmConfig is the needed part of nfpm's configuration. It is written as JSON, which nfpm's YAML
 // parser accepts.
