@@ -25,6 +25,7 @@ type dialect struct {
 	audience       audience // see also destination.readers
 	endsAtResolved bool
 	showsEnds      bool              // people read each end as a message, and nobody can close an alert there
+	noUpdates      bool              // it has no request that changes an open alert without paging
 	vendor         *sending          // the defaults of a vendor's own type; nil for others
 	entry          map[string]string // keys of its entry in Destinations
 	mapping        map[string]string // without the next two fields

@@ -24,6 +24,7 @@ var jira = &dialect{
 	endsAtResolved: true,
 	decodeAt:       decodeJiraRequest,
 	addAddress:     addServerURL,
+	noUpdates:      true,
 	vendor:         &sending{changes: "open-close", startNow: true, perMinute: 100},
 	entry:          map[string]string{"Type": "jira", "ApiKey": "plain:" + publishertest.JiraKey},
 	mapping:        map[string]string{"custom_info.modified": "string(lastModified.UnixMicro())"},

@@ -20,6 +20,7 @@ var ntfy = &dialect{
 	audience:       onCall,
 	endsAtResolved: true,
 	showsEnds:      true,
+	noUpdates:      true,
 	decodeAt:       decodeNotification,
 	addAddress:     addServerURL,
 	vendor:         &sending{changes: "open-close", startNow: true, perMinute: 60},
