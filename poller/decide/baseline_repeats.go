@@ -114,6 +114,6 @@ func (p *Policy) awaitsNextFailure(a *alert.Alert, known Known) bool {
 		return true
 	}
 	b := known.Baseline
-	hasFailedAgain := hasRepeatedSince(a, b) && p.needsPerson(a)
+	hasFailedAgain := hasRepeatedSince(a, b) && p.stateAllowsNewFault(a)
 	return b.Kind == ledger.BaselineDropped && a.Severity <= b.Severity && !hasFailedAgain
 }

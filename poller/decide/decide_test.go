@@ -303,6 +303,21 @@ func TestAnUnsentRepeatHasItsCause(t *testing.T) {
 	}.check(t)
 }
 
+func TestTheFailureAfterADroppedOnePagesInEveryStateButScheduled(t *testing.T) {
+	awaits := Decision{Action: Ignore, Outcome: alert.OutcomeAwaitsFailure, RepeatCause: alert.RepeatDroppedForPager}
+	stopped := Decision{Action: Ignore, Outcome: alert.OutcomeAwaitsFailure, RepeatCause: alert.RepeatStoppedByState}
+	dropped := storyRow{minute: 10, repeats: 1, known: Known{DroppedByMute: true}, want: awaits}
+	thenFails := func(minute int, state uint8, want Decision) []storyRow {
+		return []storyRow{dropped, {minute: minute, repeats: 2, state: state, want: want}}
+	}
+	const awaitingEvidence = 247
+	stories{
+		"soon":          {unsent: true, rows: thenFails(20, awaitingEvidence, Decision{Action: Send})},
+		"after a pause": {unsent: true, rows: thenFails(100, awaitingEvidence, Decision{Action: Send})},
+		"Scheduled":     {unsent: true, rows: thenFails(100, alert.StateScheduled, stopped)},
+	}.check(t)
+}
+
 // A restore of SCOM's database takes the count back.
 func TestAFallenRepeatCountHidesNoFailure(t *testing.T) {
 	manyRepeats := storyRow{minute: 10, repeats: 50, want: isReminder}
