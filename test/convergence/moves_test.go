@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 
@@ -126,6 +127,11 @@ func (s *site) checkMoves(c config) {
 			d := difference{site: s, config: c, alert: a, destination: to, received: received, text: notOpen}
 			settled := time.Since(latest(s.applied, s.dataLost, a.changed(), s.split.after(a.changed()))) >= unpolled
 			if open || !settled || d.ended() || a.groomed || a.looksOlder() || !d.confirmed() || !d.lastOpenedElsewhere() {
+				continue
+			}
+			// A close has gone only to the new receiver, and the Filter decides anew about the reopened alert.
+			wasReopened := slices.ContainsFunc(a.versions[max(a.index(d.last().modified), 0):], to.ends)
+			if wasReopened && !to.selects(a.now()) {
 				continue
 			}
 			if !d.allowed(nil) {
