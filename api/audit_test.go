@@ -36,9 +36,9 @@ func TestWhatIsRefusedIsToldOrCounted(t *testing.T) {
 			}
 		}
 		lines("POST /api/v1/transfer", "POST /api/v1/takeover", "PUT /api/v1/config")
-		time.Sleep(suppressedLogInterval + time.Second)
+		synctest.Sleep(suppressedLogInterval + time.Second)
 		lines("count=12 last_from=192.0.2.9:1 last=\"PUT /api/v1/config: ")
-		time.Sleep(rejectionLogInterval)
+		synctest.Sleep(rejectionLogInterval)
 		lines()
 		tries()
 		lines("POST /api/v1/transfer", "POST /api/v1/takeover", "PUT /api/v1/config")
@@ -49,7 +49,7 @@ func TestWhatIsRefusedIsToldOrCounted(t *testing.T) {
 			t.Errorf("60 broken close requests make %d lines, want %d", got, invalidBurst)
 		}
 		n.log.Reset()
-		time.Sleep(suppressedLogInterval + time.Second)
+		synctest.Sleep(suppressedLogInterval + time.Second)
 		lines("count=52 ")
 	})
 }

@@ -90,7 +90,7 @@ func TestOnlyMalformedRequestsAreLimited(t *testing.T) {
 		if got := strings.Count(n.log.String(), "close request refused"); got != invalidBurst+1 {
 			t.Errorf("%d lines in the log, want %d", got, invalidBurst+1)
 		}
-		time.Sleep(invalidRefillInterval)
+		synctest.Sleep(invalidRefillInterval)
 		if w := post(h, "/event_post/", `{"id":7}`); w.Code != 400 {
 			t.Errorf("after %v: got %d, want 400", invalidRefillInterval, w.Code)
 		}
@@ -118,7 +118,7 @@ func TestStrangersTakeBoundedMemory(t *testing.T) {
 		if s.allow("10.9.9.9:1") {
 			t.Error("beyond the limit each has a measure of its own")
 		}
-		time.Sleep(invalidBurst * invalidRefillInterval)
+		synctest.Sleep(invalidBurst * invalidRefillInterval)
 		if !s.allow("10.9.9.9:1") || len(s.drainedAt) > 2 {
 			t.Errorf("later %d are remembered", len(s.drainedAt))
 		}

@@ -68,24 +68,24 @@ func TestListenersHearOfNewsWithinASecondAndOfFiguresEveryThree(t *testing.T) {
 				t.Errorf("%s is %q, want %q", name, got, want)
 			}
 		}
-		time.Sleep(2500 * time.Millisecond)
+		synctest.Sleep(2500 * time.Millisecond)
 		if got := l.heard(); got != ":\n\n:\n\n" {
 			t.Errorf("in 2.5 s without news: %q, want two heartbeats", got)
 		}
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		if got := l.heard(); strings.Count(got, "event: status") != 1 {
 			t.Errorf("after three seconds: %q, want the figures anew", got)
 		}
 		mu.Lock()
 		n.status.Verdict = v1.Verdict{Level: v1.Stopped, Text: "NOT DELIVERING"}
 		mu.Unlock()
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		if got := l.heard(); !strings.Contains(got, "NOT DELIVERING") {
 			t.Errorf("a second after news: %q", got)
 		}
 		cancel()
 		l.heard()
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		if got := l.heard(); got != "" {
 			t.Errorf("to one who is gone: %q", got)
 		}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
-	"time"
 )
 
 func TestCodes(t *testing.T) {
@@ -39,12 +38,12 @@ func TestCodes(t *testing.T) {
 			t.Errorf("again: %v, want %v", err, errFormReused)
 		}
 		late := c.issue("maintenance", "192.0.2.9:1")
-		time.Sleep(codeLifetime - 1)
+		synctest.Sleep(codeLifetime - 1)
 		if err := c.redeem(late, "maintenance", "192.0.2.9:2"); err != nil {
 			t.Errorf("just in time: %v", err)
 		}
 		late = c.issue("maintenance", "192.0.2.9:1")
-		time.Sleep(codeLifetime)
+		synctest.Sleep(codeLifetime)
 		if err := c.redeem(late, "maintenance", "192.0.2.9:1"); !errors.Is(err, errFormExpired) {
 			t.Errorf("too late: %v, want %v", err, errFormExpired)
 		}
@@ -56,7 +55,7 @@ func TestCodes(t *testing.T) {
 		if err := c.redeem(c.issue("maintenance", "x"), "maintenance", "x"); !errors.Is(err, errTooManyForms) || len(c.used) != maxUsedCodes {
 			t.Errorf("one more: %v with %d remembered", err, len(c.used))
 		}
-		time.Sleep(codeLifetime)
+		synctest.Sleep(codeLifetime)
 		if err := c.redeem(c.issue("maintenance", "x"), "maintenance", "x"); err != nil || len(c.used) != 1 {
 			t.Errorf("later: %v with %d remembered", err, len(c.used))
 		}

@@ -150,7 +150,7 @@ func TestTheFirstLAMIsUsedAgainWhenItHasRecovered(t *testing.T) {
 		s.lams[0].SetFaults(publishertest.Faults{Status: 503})
 		s.publish(t, 5)
 		s.lams[0].SetFaults(publishertest.Faults{})
-		time.Sleep(basePause + 10*time.Second)
+		synctest.Sleep(basePause + 10*time.Second)
 		got, _ := s.publish(t, 10)
 		check(t, got, 10, 0, 0)
 		if got := s.events(); !slices.Equal(got, []int{10, 5}) {
@@ -184,7 +184,7 @@ func TestAHangingFirstLAMHardlyDelaysTheSecond(t *testing.T) {
 			}
 			lost += took
 			worst = max(worst, took)
-			time.Sleep(2 * time.Second)
+			synctest.Sleep(2 * time.Second)
 		}
 		if worst > 5*time.Second {
 			t.Errorf("one delivery waited %v, want at most 5 s", worst)
@@ -208,7 +208,7 @@ func TestAFlappingLAMIsLeftAlone(t *testing.T) {
 			if now := s.inUse(); now != last {
 				changes, last = changes+1, now
 			}
-			time.Sleep(2 * time.Second)
+			synctest.Sleep(2 * time.Second)
 		}
 		if changes > 24 {
 			t.Errorf("changed %d times in an hour", changes)
@@ -240,7 +240,7 @@ func TestAllLAMsAwayIsOneErrorThatNamesThemAll(t *testing.T) {
 		if a, b := s.lams[0].Counts().Requests-before, s.lams[1].Counts().Requests; a != 1 || b != 1 {
 			t.Errorf("requests: %d and %d, want 1 and 1", a, b)
 		}
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		s.lams[1].SetFaults(publishertest.Faults{})
 		got, _ = s.publish(t, 5)
 		check(t, got, 5, 0, 0)
@@ -299,7 +299,7 @@ func TestALAMClosingAnIdleConnectionIsNoFailure(t *testing.T) {
 		for range 20 {
 			got, _ := s.publish(t, 5)
 			check(t, got, 5, 0, 0)
-			time.Sleep(3 * time.Second)
+			synctest.Sleep(3 * time.Second)
 			s.lams[0].CloseIdleConns() // and at once the next request
 		}
 		if n := s.lams[1].Counts().Requests; n != 0 {
@@ -337,7 +337,7 @@ func TestLongOutageThenRecovery(t *testing.T) {
 		start := time.Now()
 		for time.Since(start) < 5*time.Hour {
 			check(t, s.d.Publish(t.Context(), batch, noOptions), 0, 0, 50)
-			time.Sleep(3 * time.Minute)
+			synctest.Sleep(3 * time.Minute)
 		}
 		s.lams[0].SetFaults(publishertest.Faults{})
 		check(t, s.d.Publish(t.Context(), batch, noOptions), 50, 0, 0)
@@ -367,7 +367,7 @@ func TestCloseEndsEverything(t *testing.T) {
 		s.publish(t, 5)
 		s.net.Cut("connector", "lam1")
 		s.net.Cut("connector", "lam3")
-		time.Sleep(11 * time.Second) // connection tests are under way
+		synctest.Sleep(11 * time.Second) // connection tests are under way
 		s.close()
 		s.net.Heal("connector", "lam1")
 		s.net.Heal("connector", "lam3")

@@ -83,7 +83,7 @@ func TestTheGuiltyEventIsFoundBehindASecondLAM(t *testing.T) {
 				if len(got.Rejections) == 1 && got.Rejections[0].Endpoint != "lam2" {
 					t.Errorf("%+v: got %+v", first, got.Rejections[0])
 				}
-				time.Sleep(time.Minute)
+				synctest.Sleep(time.Minute)
 			}
 		})
 	}
@@ -179,7 +179,7 @@ func TestAFlakyLAMMakesNoEventGuilty(t *testing.T) {
 				if _, refused, _ := count(got); refused > 0 {
 					t.Fatalf("every %d.: %d refused", every, refused)
 				}
-				time.Sleep(2 * time.Second)
+				synctest.Sleep(2 * time.Second)
 			}
 		})
 	}

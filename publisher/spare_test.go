@@ -24,12 +24,12 @@ func TestConnectionTestsNeverPost(t *testing.T) {
 			}
 		}
 		s.net.Cut("connector", "lam2")
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		if l := s.d.Status()[1]; l.State != "failing" || !strings.Contains(l.LastError, "no connection") {
 			t.Errorf("lam2 unplugged: %+v", l)
 		}
 		s.net.Heal("connector", "lam2")
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		if l := s.d.Status()[1]; l.State != "ok" || l.LastError != "" {
 			t.Errorf("lam2 back: %+v", l)
 		}
@@ -48,7 +48,7 @@ func TestTheSecondLAMTakesWhatTheFirstRefuses(t *testing.T) {
 		for range 3 {
 			got, _ := s.publish(t, 1)
 			check(t, got, 1, 0, 0)
-			time.Sleep(2 * time.Second)
+			synctest.Sleep(2 * time.Second)
 		}
 		if got, n := s.inUse(), s.lams[0].Counts().Requests; got != "lam2" || n != 1 {
 			t.Errorf("in use is %s, and lam1 got %d requests; want lam2, and 1", got, n)
@@ -80,7 +80,7 @@ func TestARepeatedFailureIsLoggedOnce(t *testing.T) {
 			l.SetFaults(f)
 			for range 10 {
 				d.Publish(t.Context(), events(2), noOptions)
-				time.Sleep(time.Minute)
+				synctest.Sleep(time.Minute)
 			}
 		}
 		synctest.Wait()
@@ -123,14 +123,14 @@ func TestASpareThatFailedIsTested(t *testing.T) {
 				s.publish(t, 1)
 				before := s.lams[1].Counts().Requests
 				if c.cut {
-					time.Sleep(time.Minute)
+					synctest.Sleep(time.Minute)
 					if got := s.d.Status()[1].State; got != "failing" {
 						t.Errorf("while it is away its state is %s", got)
 					}
 					s.net.Heal("connector", "lam2")
 				}
 				s.lams[1].SetFaults(publishertest.Faults{})
-				time.Sleep(time.Minute)
+				synctest.Sleep(time.Minute)
 				if got := s.d.Status()[1]; got.State != c.want || got.InUse {
 					t.Errorf("got state %s, want %s", got.State, c.want)
 				}

@@ -101,7 +101,7 @@ func TestAcceptedRequestsDisplaceNoRefusal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, refused := New("a", func(alert.ID) bool { return true }, prometheus.NewRegistry()), alert.ID{1}
 		l.RecordRejected("sender", v1.RefusedWrongToken, []alert.ID{refused})
-		time.Sleep(authChallengeDelay)
+		synctest.Sleep(authChallengeDelay)
 		for i := range 2 * maxAlerts {
 			l.RecordAccepted("sender", alert.ID{2, byte(i), byte(i >> 8)})
 		}

@@ -35,7 +35,7 @@ func TestAnEtcdThatIsAwayIsTriedEachSecond(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer conn.Close()
-		for end := time.Now().Add(10 * time.Minute); time.Now().Before(end); time.Sleep(pollInterval) { // as calls do
+		for end := time.Now().Add(10 * time.Minute); time.Now().Before(end); synctest.Sleep(pollInterval) { // as calls do
 			conn.Connect()
 		}
 		if at := last.Load(); at == nil || time.Since(*at) > maxRedialDelay*3/2 {

@@ -73,7 +73,7 @@ func holds(t *testing.T, c *clustertest.Cluster, n int) {
 func TestLeaderStopsBeforeItsLeaseCanBeGivenAway(t *testing.T) {
 	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 		n := c.Node("primary").(*Node)
-		time.Sleep(1700 * time.Millisecond) // in the middle between two renewals
+		synctest.Sleep(1700 * time.Millisecond) // in the middle between two renewals
 		cut := time.Now()
 		r.etcd.setCut("primary", true)
 		next := c.AwaitLeader(time.Minute, "primary")
@@ -125,7 +125,7 @@ func TestLeaderWhoseKeyIsTakenAwayBehindItsBack(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, deaf %v", name, deaf), func(t *testing.T) {
 				overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 					all(t, c, 0, 5)
-					time.Sleep(4 * time.Second) // the lease has been looked at
+					synctest.Sleep(4 * time.Second) // the lease has been looked at
 					r.etcd.setCut("primary", deaf)
 					before := len(c.Leads())
 					do(r.etcd)
@@ -148,7 +148,7 @@ func TestWhatIsChangedByHandIsPutBack(t *testing.T) {
 			{{kind: opDeletePrefix, key: dirBase}}, {{kind: opDeletePrefix, key: dirDelta}}, {put("config/7", []byte("x"))}, {put("hologram", []byte("x"))},
 		} {
 			r.etcd.hand(keys...)
-			time.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 			all(t, c, 0, 1) // known already: it changes nothing, and is committed
 		}
 		holds(t, c, 300)
@@ -157,12 +157,12 @@ func TestWhatIsChangedByHandIsPutBack(t *testing.T) {
 			t.Errorf("the notice says %q, the alarm %q", v.Notice, v.Alarm)
 		}
 		r.etcd.setDown(true)
-		time.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		if v := c.Node("primary").View(); v.Notice != "" || v.WaitingFor == "" {
 			t.Errorf("beside %q it still says %q", v.WaitingFor, v.Notice)
 		}
 		r.etcd.setDown(false)
-		time.Sleep(externalChangeNoticeAge)
+		synctest.Sleep(externalChangeNoticeAge)
 		c.AwaitLeader(time.Minute)
 		if v := c.Node("primary").View(); v.Notice != "" {
 			t.Errorf("after %v it still says %q", externalChangeNoticeAge, v.Notice)
@@ -244,7 +244,7 @@ func TestAnswersThatAreLost(t *testing.T) {
 func TestDeltasAreFolded(t *testing.T) {
 	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 		all(t, c, 0, 1000)
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		deltas, shards := 0, 0
 		r.etcd.change(func() {
 			for k := range r.etcd.keys {
@@ -322,7 +322,7 @@ func TestAnotherClustersPrefixIsRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer n.Close()
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		if v := n.View(); !strings.Contains(v.Alarm, "belong to another cluster") || v.State.ClusterID() != "" {
 			t.Errorf("got alarm %q, cluster %q", v.Alarm, v.State.ClusterID())
 		}
@@ -341,7 +341,7 @@ func TestMachineThatStoodStillLeadsNoMore(t *testing.T) {
 		first := c.AwaitLeader(time.Minute)
 		c.AwaitVoters(2, time.Minute)
 		before := len(c.Leads())
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		r.ahead.Store(first, time.Minute)
 		c.Eventually(time.Minute, "the term ends", func() bool { return len(c.Leads()) > before })
 	})
@@ -378,10 +378,10 @@ func TestWhatEtcdRefusesIsNotAskedForAgainAtOnce(t *testing.T) {
 		overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 			r.etcd.change(func() { r.etcd.refuse = err })
 			r.etcd.revokeLeaders()
-			time.Sleep(time.Minute) // terms have ended, and their renewals
+			synctest.Sleep(time.Minute) // terms have ended, and their renewals
 			before := 0
 			r.etcd.change(func() { before = r.etcd.refused })
-			time.Sleep(time.Minute)
+			synctest.Sleep(time.Minute)
 			r.etcd.change(func() {
 				if n := r.etcd.refused - before; n > 2*30 {
 					t.Errorf("%v: two nodes asked %d times in a minute", err, n)

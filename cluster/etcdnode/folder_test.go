@@ -5,6 +5,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster"
@@ -38,11 +39,11 @@ func TestADiskThatHangsEndsItsNodeAlone(t *testing.T) {
 // Each commit changes what the folder remembers, and no term depends on that.
 func TestADiskThatStallsDuringATermEndsNothing(t *testing.T) {
 	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		leads := len(c.Leads())
 		r.disks["primary"].set(nil, true)
 		all(t, c, 0, 5)
-		time.Sleep(3 * saveTimeout)
+		synctest.Sleep(3 * saveTimeout)
 		r.disks["primary"].set(nil, false)
 		if n := len(c.Leads()); n != leads || !c.Node("primary").View().Leading {
 			t.Errorf("%d more terms began, or the Primary leads no more", n-leads)
@@ -55,9 +56,9 @@ func TestADiskThatRefusesWritesEndsNoTerm(t *testing.T) {
 	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 		r.disks["secondary"].set(syscall.ENOSPC, false)
 		handed(t, c, "secondary")
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		leads := len(c.Leads())
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		all(t, c, 0, 5)
 		v := c.Node("secondary").View()
 		if n := len(c.Leads()); n != leads || !v.Leading {

@@ -38,7 +38,7 @@ func TestAHandoverOfUnknownOutcomeEndsTheTerm(t *testing.T) {
 		if err := <-handing; !errors.Is(err, cluster.ErrUnknownOutcome) {
 			t.Errorf("the handover ended with %v", err)
 		}
-		time.Sleep(15 * time.Second)
+		synctest.Sleep(15 * time.Second)
 		r.etcd.change(func() { r.etcd.deafen = false })
 		r.etcd.setCut("primary", false)
 		all(t, c, 0, 5)
@@ -89,7 +89,7 @@ func TestAHandoverThatHasToWaitTooLongIsWithdrawn(t *testing.T) {
 		var before sync.WaitGroup
 		for i := range 3 { // the first is on its way to etcd, and the others are written with what comes next
 			before.Go(func() { must(t, leader, sent(i)) })
-			time.Sleep(10 * time.Millisecond)
+			synctest.Sleep(10 * time.Millisecond)
 		}
 		began := time.Now()
 		ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
@@ -103,7 +103,7 @@ func TestAHandoverThatHasToWaitTooLongIsWithdrawn(t *testing.T) {
 		}
 		before.Wait()
 		r.etcd.change(func() { r.etcd.slow = 0 })
-		time.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		if !leader.View().Leading {
 			t.Error("it has handed over all the same")
 		}

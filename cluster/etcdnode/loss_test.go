@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster/clustertest"
@@ -47,9 +48,9 @@ func TestARestoreWhileNoNodeRanIsReported(t *testing.T) {
 			overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 				all(t, c, 0, 50)
 				restore := r.etcd.backup()
-				time.Sleep(15 * time.Second)
+				synctest.Sleep(15 * time.Second)
 				acceptOne(t, c)
-				time.Sleep(time.Millisecond)
+				synctest.Sleep(time.Millisecond)
 				r.kill(c, bothNodes...)
 				restore()
 				afterwards(r)
@@ -64,7 +65,7 @@ func TestARestoreWhileNoNodeRanIsReported(t *testing.T) {
 					}
 					r.kill(c, bothNodes...)
 				}
-				time.Sleep(lossNoticeAge)
+				synctest.Sleep(lossNoticeAge)
 				c.Start()
 				c.AwaitLeader(time.Minute)
 				noLoss(t, c)
@@ -80,7 +81,7 @@ func TestARestoreOfAnEarlierEpochIsReported(t *testing.T) {
 		restore, terms := r.etcd.backup(), len(c.Leads())
 		r.etcd.wipe()
 		c.Eventually(time.Minute, "a new term", func() bool { return len(c.Leads()) > terms })
-		time.Sleep(15 * time.Second)
+		synctest.Sleep(15 * time.Second)
 		r.kill(c, bothNodes...)
 		restore()
 		c.Start("primary")
@@ -102,7 +103,7 @@ func TestNoLossIsReportedWhereThereIsNone(t *testing.T) {
 		"the other node has written back": func(t *testing.T, r *rig, c *clustertest.Cluster) {
 			restore, terms := r.etcd.backup(), len(c.Leads())
 			all(t, c, 50, 200)
-			time.Sleep(2 * minProgressSaveInterval)
+			synctest.Sleep(2 * minProgressSaveInterval)
 			r.kill(c, "secondary")
 			restore()
 			c.Eventually(time.Minute, "a new term", func() bool { return len(c.Leads()) > terms })
@@ -116,7 +117,7 @@ func TestNoLossIsReportedWhereThereIsNone(t *testing.T) {
 			overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 				all(t, c, 0, 50)
 				acceptOne(t, c)
-				time.Sleep(2 * minProgressSaveInterval)
+				synctest.Sleep(2 * minProgressSaveInterval)
 				happens(t, r, c)
 				c.AwaitLeader(time.Minute)
 				c.AwaitVoters(2, time.Minute)

@@ -31,7 +31,7 @@ func TestRaftNodeAndEtcdNodeRefuseEachOther(t *testing.T) {
 		go func() {
 			done <- theirs.Run(ctx, func(ctx context.Context, _ cluster.Term) error { <-ctx.Done(); return nil })
 		}()
-		time.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		for of, n := range map[string]clustertest.Node{"secondary": ours, "primary": theirs} {
 			for _, m := range n.View().Members {
 				if m.NodeID == of && !strings.Contains(m.Fault, "set the same in every node.json") {

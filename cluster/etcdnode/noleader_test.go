@@ -31,7 +31,7 @@ func TestWhoFindsNoLeaderWaitsForOneThatIsCutOff(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 				handed(t, c, "secondary")
-				time.Sleep(4 * time.Second) // the Secondary knows of its own lease only
+				synctest.Sleep(4 * time.Second) // the Secondary knows of its own lease only
 				r.etcd.setCut("secondary", name == "back from a cut")
 				if name == "back from a cut" {
 					c.Eventually(time.Minute, "the Primary leads", func() bool { return c.Node("primary").View().Leading })
@@ -39,7 +39,7 @@ func TestWhoFindsNoLeaderWaitsForOneThatIsCutOff(t *testing.T) {
 					handed(t, c, "primary")
 				}
 				all(t, c, 0, 5)
-				time.Sleep(100 * time.Millisecond) // it has just begun: its lease is whole
+				synctest.Sleep(100 * time.Millisecond) // it has just begun: its lease is whole
 				r.etcd.setCut("primary", true)
 				r.etcd.hand(remove(keyLeader))
 				gone, terms := time.Now(), len(c.Leads())
@@ -71,9 +71,9 @@ func TestALookAtTheLeaseThatIsOldSaysNothing(t *testing.T) {
 		before := ends()
 		c.Eventually(time.Minute, "the lease is renewed", func() bool { return ends().After(before) })
 		r.etcd.setDown(true)
-		time.Sleep(3400 * time.Millisecond)
+		synctest.Sleep(3400 * time.Millisecond)
 		r.etcd.setDown(false)
-		time.Sleep(600 * time.Millisecond) // the leader has renewed its lease, and the other one not looked at it
+		synctest.Sleep(600 * time.Millisecond) // the leader has renewed its lease, and the other one not looked at it
 		r.etcd.setCut("secondary", true)
 		r.etcd.revokeLeaders()
 		terms := len(c.Leads())
@@ -143,7 +143,7 @@ func TestStartsDoNotWaitForALeaderThatCannotBe(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			overFake(t, func(t *testing.T, r *rig, cl *clustertest.Cluster) {
 				c.end(cl)
-				time.Sleep(time.Minute) // the lease has ended
+				synctest.Sleep(time.Minute) // the lease has ended
 				began := time.Now()
 				cl.Start(c.start)
 				cl.AwaitLeader(time.Minute)
@@ -203,17 +203,17 @@ func TestADataFolderIsOneProcesss(t *testing.T) {
 // until that lease ends: it neither leads nor takes itself for a clone.
 func TestANodeDoesNotTakeItsLastProcessForALeader(t *testing.T) {
 	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
-		time.Sleep(time.Minute) // as long as it likes
+		synctest.Sleep(time.Minute) // as long as it likes
 		terms := len(c.Leads())
 		c.Crash("primary")
 		c.Start("primary")
 		for len(c.Leads()) == terms {
 			v := c.Node("primary").View()
-			time.Sleep(time.Millisecond) // a term that is just beginning has the key before it is counted
+			synctest.Sleep(time.Millisecond) // a term that is just beginning has the key before it is counted
 			if v.Leader != "" && len(c.Leads()) == terms || v.Alarm != "" {
 				t.Fatalf("leader %q, alarm %q, while the lease of its last process goes on", v.Leader, v.Alarm)
 			}
-			time.Sleep(50 * time.Millisecond)
+			synctest.Sleep(50 * time.Millisecond)
 		}
 	})
 }

@@ -3,6 +3,7 @@ package etcdnode
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster/clustertest"
@@ -27,7 +28,7 @@ func TestANodeDoesNotCampaignAgainstALeaderThatIsTooOld(t *testing.T) {
 				c.Crash("primary")
 				old := clustertest.RunOldMember(t, r.net, clustertest.Pair[0], g)
 				c.Start("secondary")
-				time.Sleep(time.Minute)
+				synctest.Sleep(time.Minute)
 
 				const advice = "install release " + peer.PreviousRelease + " on primary first"
 				if v := c.Node("secondary").View(); v.Leading != test.secondaryLeads || !strings.Contains(v.Alarm, advice) {

@@ -2,6 +2,7 @@ package etcdnode
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster"
@@ -46,7 +47,7 @@ func TestAnEtcdRestoredFromABackupGetsWhatIsNewer(t *testing.T) {
 		},
 		"after it was away": func(t *testing.T, r *rig, c *clustertest.Cluster, restore func()) {
 			r.etcd.setDown(true)
-			time.Sleep(8 * time.Second)
+			synctest.Sleep(8 * time.Second)
 			restore()
 			r.etcd.setDown(false)
 		},
@@ -54,7 +55,7 @@ func TestAnEtcdRestoredFromABackupGetsWhatIsNewer(t *testing.T) {
 			c.AwaitSameState(time.Minute)
 			c.Crash("primary")
 			restore()
-			time.Sleep(15 * time.Second)
+			synctest.Sleep(15 * time.Second)
 			c.Start("primary")
 		},
 		"another one has led since": func(t *testing.T, r *rig, c *clustertest.Cluster, restore func()) {
@@ -89,7 +90,7 @@ func TestAnEtcdRestoredFromABackupGetsWhatIsNewer(t *testing.T) {
 					return v.Leader != "" && v.Token.Epoch.Number > before.Epoch.Number && v.Alarm == ""
 				})
 				txns := r.etcd.count()
-				time.Sleep(10 * time.Second)
+				synctest.Sleep(10 * time.Second)
 				if n := r.etcd.count() - txns; n > 100 {
 					t.Errorf("%d transactions within 10 s afterwards, with nothing to do", n)
 				}
@@ -161,7 +162,7 @@ func TestNodesDoNotBeginAnewWhereTheirKeysAreGone(t *testing.T) {
 		}
 		r.etcd.wipe()
 		c.Start()
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		for _, id := range []string{"primary", "secondary"} {
 			if v := c.Node(id).View(); v.Leader != "" || v.Alarm == "" || v.Impasse != cluster.ImpasseEtcdEmpty {
 				t.Errorf("%s: leader %q, alarm %q, impasse %q", id, v.Leader, v.Alarm, v.Impasse)
@@ -176,7 +177,7 @@ func TestNodesDoNotBeginAnewWhereTheirKeysAreGone(t *testing.T) {
 func TestAnEtcdSetUpAgainIsNotTakenForTheOneBefore(t *testing.T) {
 	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 		c.Crash("secondary")
-		time.Sleep(500 * time.Millisecond)
+		synctest.Sleep(500 * time.Millisecond)
 		c.Start("secondary") // its looks at etcd come half a second after the other's
 		c.AwaitVoters(2, time.Minute)
 		handed(t, c, "secondary")
@@ -255,7 +256,7 @@ func TestLateNewsOfARestoreDoesNotHoldUpTheStandby(t *testing.T) {
 		r.etcd.wipe()
 		c.Eventually(time.Minute, "a term of the next epoch", func() bool { return standby.View().Token.Epoch.Number == 2 })
 		standby.follower.recordRollback(1)
-		time.Sleep(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		c.AwaitVoters(2, time.Second)
 	})
 }

@@ -82,14 +82,14 @@ func TestRefusedRemovalsRetireNothing(t *testing.T) {
 	three := append(clustertest.Shape{{NodeID: "third", Role: cluster.Secondary, ClusterAddress: "third:8086"}}, clustertest.Pair...)
 	onSite(t, three, func(t *testing.T, s *clustertest.Site, r *rig) {
 		r.net.Cut("primary", "secondary")
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		for nodeID, want := range map[string]string{"primary": "is the leader", "third": "unreachable"} {
 			if err := s.Remove("secondary", nodeID); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("remove %s: got %v, want %q", nodeID, err, want)
 			}
 		}
 		s.Isolate("secondary")
-		time.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		if err := s.Remove("secondary", "primary"); !errors.Is(err, cluster.ErrNoLeader) {
 			t.Errorf("without etcd: got %v", err)
 		}
@@ -103,7 +103,7 @@ func TestCopyOfTheLeaderCannotRemoveTheSecondary(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.Start("copy")
-		time.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		if s.Remove("copy", "secondary") == nil {
 			t.Error("got no error")
 		}

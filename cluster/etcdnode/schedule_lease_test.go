@@ -2,6 +2,7 @@ package etcdnode
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster/clustertest"
@@ -13,10 +14,10 @@ func TestLeaseOfADeafLeaderRevokedAtAnyMoment(t *testing.T) {
 	for after := time.Duration(0); after < 4*time.Second; after += 500 * time.Millisecond {
 		for deaf := time.Duration(0); deaf < 4*time.Second; deaf += 500 * time.Millisecond {
 			overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
-				time.Sleep(after)
+				synctest.Sleep(after)
 				terms := len(c.Leads())
 				r.etcd.setCut("primary", true)
-				time.Sleep(deaf)
+				synctest.Sleep(deaf)
 				r.etcd.revokeLeaders()
 				c.Eventually(time.Minute, "a new term", func() bool { return len(c.Leads()) > terms })
 			})

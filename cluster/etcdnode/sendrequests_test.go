@@ -3,6 +3,7 @@ package etcdnode
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster/clustertest"
@@ -33,7 +34,7 @@ func TestOrdersOutliveAPipelineThatIsWrittenAnew(t *testing.T) {
 		must(t, c.Node("primary"), state.Rewind{Pipeline: "alerts/default", To: 1010, At: time.Now()})
 		stays("a rewind")
 		r.etcd.hand(txnOp{kind: opDeletePrefix, key: dirBase}, txnOp{kind: opDeletePrefix, key: dirDelta})
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		stays("a change by hand")
 		pipeline = "alerts/prod"
 		must(t, c.Node("secondary"), state.SetPipelines{Names: []string{pipeline}, PreviousNames: map[string]string{pipeline: "alerts/default"}, At: time.Now()})

@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -29,7 +30,7 @@ func TestWhereEtcdTakesNoWritesAllNodesSaySo(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			overFake(t, func(t *testing.T, r *rig, w *clustertest.Cluster) {
 				all(t, w, 0, 5)
-				time.Sleep(10 * time.Second)
+				synctest.Sleep(10 * time.Second)
 				primary, secondary, leads := w.Node("primary"), w.Node("secondary"), len(w.Leads())
 				since := time.Now()
 				r.etcd.change(func() { r.etcd.locked = c.err })
@@ -37,7 +38,7 @@ func TestWhereEtcdTakesNoWritesAllNodesSaySo(t *testing.T) {
 				done := make(chan error, 1)
 				go func() { _, err := primary.(*Node).term.Load().propose(ctx, sent(5)); done <- err }() // as a pipeline does
 				for range 3 {                                                                            // as the status page is looked at
-					time.Sleep(time.Second)
+					synctest.Sleep(time.Second)
 					secondary.View()
 				}
 				for _, n := range []clustertest.Node{primary, secondary} {
@@ -63,7 +64,7 @@ func TestWhereEtcdTakesNoWritesAllNodesSaySo(t *testing.T) {
 					t.Errorf("what waited: %v", err)
 				}
 				cancel()
-				time.Sleep(50 * time.Millisecond)
+				synctest.Sleep(50 * time.Millisecond)
 				for _, n := range []clustertest.Node{primary, secondary} {
 					if s := n.View().Stall; s.Text != "" {
 						t.Errorf("%s: once writes are taken: %+v", n.View().NodeID, s)
@@ -82,7 +83,7 @@ func TestNobodyCanLeadWhereEtcdTakesNoWrites(t *testing.T) {
 		overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 			r.etcd.change(func() { r.etcd.locked = err })
 			r.etcd.revokeLeaders()
-			time.Sleep(20 * time.Second)
+			synctest.Sleep(20 * time.Second)
 			for _, id := range []string{"primary", "secondary"} {
 				if v := c.Node(id).View(); v.Stall.Text == "" || v.Leader != "" || time.Since(v.Stall.Since) < 10*time.Second {
 					t.Errorf("%v: %s: leader %q, %+v", err, id, v.Leader, v.Stall)
@@ -90,7 +91,7 @@ func TestNobodyCanLeadWhereEtcdTakesNoWrites(t *testing.T) {
 			}
 			r.etcd.change(func() { r.etcd.locked = nil })
 			c.AwaitLeader(3 * time.Second)
-			time.Sleep(50 * time.Millisecond) // the other one has seen its first commit
+			synctest.Sleep(50 * time.Millisecond) // the other one has seen its first commit
 			all(t, c, 0, 1)
 		})
 	}
@@ -129,12 +130,12 @@ func TestBetweenTwoLeadersTheLeaseIsSpokenOf(t *testing.T) {
 // node reports it as the leader until a term has begun.
 func TestARestartedLeaderIsNotTakenForTheOneThatLed(t *testing.T) {
 	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
-		time.Sleep(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		r.etcd.setCut("primary", true) // who is killed deletes no key
 		c.Crash("primary")
 		r.etcd.setCut("primary", false)
 		c.Start("primary")
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		if k := c.Node("secondary").(*Node).replica.controlKeys(); k.leader == nil {
 			t.Fatal("the key is gone: this tests nothing")
 		}
@@ -144,7 +145,7 @@ func TestARestartedLeaderIsNotTakenForTheOneThatLed(t *testing.T) {
 			}
 		}
 		c.AwaitLeader(time.Minute)
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		for _, id := range []string{"secondary", "primary"} {
 			if v := c.Node(id).View(); v.Leader == "" || v.WaitingFor != "" {
 				t.Errorf("%s later: leader %q, waiting %q", id, v.Leader, v.WaitingFor)

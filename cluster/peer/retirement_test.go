@@ -89,10 +89,10 @@ func TestWhoIsBelieved(t *testing.T) {
 			p, _ := portOf("secondary", ms)
 			if c.together > 0 {
 				p.recordMachine(primaryMember, partner)
-				time.Sleep(c.together)
+				synctest.Sleep(c.together)
 				p.recordMachine(primaryMember, partner)
 			}
-			time.Sleep(c.alone)
+			synctest.Sleep(c.alone)
 			c.from.Retired = []Machine{{ID: ms.ID(), Member: secondaryMember, Retired: cluster.Removed}}
 			p.checkRetired(c.from, c.called)
 			if got := ms.IsRetired(ms.ID()); got != c.want {
@@ -114,14 +114,14 @@ func TestAReplacementThatWasRolledBackRetiresNothing(t *testing.T) {
 			p, _ := portOf("secondary", ms)
 			for range 2 {
 				p.recordMachine(primaryMember, joined("primary", "real"))
-				time.Sleep(minPartnerContact)
+				synctest.Sleep(minPartnerContact)
 			}
 			if err := ms.Save(); err != nil {
 				t.Fatal(err)
 			}
 			ms = mustLoad(t, dir, "secondary")
 			p, _ = portOf("secondary", ms)
-			time.Sleep(time.Minute)
+			synctest.Sleep(time.Minute)
 			if p.checkRetired(abandoned, cluster.Member{}); ms.IsRetired(id) {
 				t.Errorf("%s: it believes a retirement from before its work with a partner", replaced.NodeID)
 			}
@@ -167,7 +167,7 @@ func TestRetiredMachineIsCalledForNinetyDaysWhileItHasNobodyToAsk(t *testing.T) 
 		p, calls := portOf("primary", ms)
 		p.retirements.partnerRecorded.Do(func() {}) // that save would move the calls to the instants at which they are counted
 		go p.AnnounceRetirements(t.Context(), hclog.NewNullLogger())
-		time.Sleep(time.Millisecond)
+		synctest.Sleep(time.Millisecond)
 		calls.Store(0)
 		confirmation := joined("primary", "old")
 		confirmation.Retired, _ = ms.Retired()
@@ -177,7 +177,7 @@ func TestRetiredMachineIsCalledForNinetyDaysWhileItHasNobodyToAsk(t *testing.T) 
 				if minute == 1 { // it could ask this member
 					p.recordMachine(secondaryMember, Greeting{})
 				}
-				time.Sleep(time.Second)
+				synctest.Sleep(time.Second)
 			}
 			if got := calls.Swap(0); got != want {
 				t.Errorf("minute %d: got %d calls, want %d", minute, got, want)
@@ -220,7 +220,7 @@ func TestRunningMemberThatWouldNotStopIsNotRemoved(t *testing.T) {
 			if err := ms.CheckRemoval(k); (err == nil) != (machine == "met") {
 				t.Errorf("machine %q, running: got %v", machine, err)
 			}
-			time.Sleep(MaxContactAge)
+			synctest.Sleep(MaxContactAge)
 			if err := ms.CheckRemoval(k); err != nil {
 				t.Errorf("machine %q, stopped: got %v", machine, err)
 			}

@@ -76,7 +76,7 @@ func TestConnectionsEndOnceNobodyVouchesForTheOtherSide(t *testing.T) {
 				defer conn.Close()
 				far := <-taken
 				defer far.Close()
-				time.Sleep(time.Minute + time.Second) // the file is looked at in between, not while it is written
+				synctest.Sleep(time.Minute + time.Second) // the file is looked at in between, not while it is written
 				c.change(p, ours, next)
 				ended := make(chan error, 1)
 				go func() {

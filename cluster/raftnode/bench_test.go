@@ -96,7 +96,7 @@ func failover(b *testing.B, how string) (took time.Duration) {
 			c.Start()
 			leader := c.AwaitLeader(time.Minute)
 			c.AwaitVoters(3, time.Minute)
-			time.Sleep(2 * time.Second)
+			synctest.Sleep(2 * time.Second)
 			start := time.Now()
 			switch how {
 			case "crash":

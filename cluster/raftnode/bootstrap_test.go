@@ -18,7 +18,7 @@ func TestNobodyFormsAClusterWhileTheFilesDiffer(t *testing.T) {
 		p := inMemory(t, net, "primary", two...)
 		s := inMemoryWith(t, net, Config{NodeID: "secondary", Role: cluster.Secondary, Members: withWitness, Medium: data})
 		for range 60 {
-			time.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 			if p.raft.inst.Load() != nil || p.View().Leading {
 				t.Fatal("the primary has formed a cluster")
 			}

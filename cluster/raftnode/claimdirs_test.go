@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"scomconnector/cluster/raftnode/claims"
 	"scomconnector/test/pipenet"
@@ -31,7 +30,7 @@ func TestTwoNodesWithDifferentClaimDirsSaySo(t *testing.T) {
 					nodes = append(nodes, inMemoryWith(t, net, Config{NodeID: m.NodeID, Role: m.Role, Members: two, PairTakeover: takeoverClaim, ClaimDir: c.dirs[i]}))
 				}
 				if c.want == "" {
-					time.Sleep(3 * claims.WatchInterval)
+					synctest.Sleep(3 * claims.WatchInterval)
 				}
 				for _, n := range nodes {
 					until(t, 3*claims.WatchInterval, "the alarm of "+n.cfg.NodeID, func() bool { return (c.want == "") == (n.View().Alarm == "") })

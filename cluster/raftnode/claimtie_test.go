@@ -77,7 +77,7 @@ func TestNodeThatYieldsUsesTheClaimThatTheOtherWaitsFor(t *testing.T) {
 				claims.away.Store(c.away > 0)
 				net.Heal("primary", "secondary")
 				a = inMemoryWith(t, net, primary)
-				time.Sleep(c.away)
+				synctest.Sleep(c.away)
 				claims.away.Store(false)
 				until(t, 20*time.Second, "the primary leads in epoch 3, and the secondary votes", func() bool {
 					return votes() && a.identity().Epoch.Number == 3

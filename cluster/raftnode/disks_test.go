@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster"
@@ -91,13 +92,13 @@ func TestFullDiskThatIsFreedInTimeIsForgotten(t *testing.T) {
 	three(t, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		b.Disk("secondary").SetFull(0)
 		mustSet(t, c.Node("primary"), "written while the disk is full")
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		if fault := c.Node("secondary").Health().StoreFault; !strings.Contains(fault, "write to the store") {
 			t.Errorf("StoreFault while the disk is full: %q", fault)
 		}
 		b.Disk("secondary").Heal()
 		mustSet(t, c.Node("primary"), "written after")
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		if fault := c.Node("secondary").Health().StoreFault; fault != "" {
 			t.Errorf("StoreFault after the disk was freed: %q", fault)
 		}
@@ -132,9 +133,9 @@ func TestNodeWithAFullDiskIsNotElected(t *testing.T) {
 	three(t, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		b.Disk("secondary").SetFull(0)
 		mustSet(t, c.Node("primary"), "so that the disk is met")
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		c.Crash("primary")
-		time.Sleep(4 * time.Second)
+		synctest.Sleep(4 * time.Second)
 		for _, l := range c.Leads() {
 			if l.Node == "secondary" {
 				t.Errorf("a node that can store nothing led term %v", l.Token)
@@ -191,15 +192,15 @@ func TestANodeTellsThatItsDiskIsTooSlow(t *testing.T) {
 			}
 			b.Disk("primary").SetDelay(700 * time.Millisecond)
 			mustSetWithin(t, c.Node("secondary"), fmt.Sprint("slow ", i), 10*time.Second)
-			time.Sleep(2 * time.Second)
+			synctest.Sleep(2 * time.Second)
 			b.Disk("primary").SetDelay(0)
-			time.Sleep(15 * time.Second)
+			synctest.Sleep(15 * time.Second)
 		}
 		if got := n.Health().Slowness; !strings.Contains(got.Text, "its disk took 500ms or longer") || !strings.Contains(got.Remedy, "DataDir") {
 			t.Errorf("says %q, do %q; want that its disk is too slow", got.Text, got.Remedy)
 		}
 		for _, node := range []string{"primary", "secondary", "witness"} {
-			time.Sleep(5 * time.Second) // members are asked how they are
+			synctest.Sleep(5 * time.Second) // members are asked how they are
 			for _, m := range c.Node(node).View().Members {
 				if says := strings.Contains(m.Slowness.Text, "its disk took 500ms or longer"); says != (m.NodeID == "primary") {
 					t.Errorf("%s shows of %s: %q", node, m.NodeID, m.Slowness.Text)

@@ -26,12 +26,12 @@ func TestNodeInMaintenanceStandsForElectionOnlyAfterAWhile(t *testing.T) {
 				t.Fatal(err, res.Err)
 			}
 			until(t, 10*time.Second, "all know", func() bool { return s.state.InMaintenance("secondary") && w.state.InMaintenance("secondary") })
-			time.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 			before := s.raft.inst.Load().raft.CurrentTerm()
 			if err := p.Close(); err != nil {
 				t.Fatal(err)
 			}
-			for gone := time.Now(); time.Since(gone) < 5*s.timing.election; time.Sleep(50 * time.Millisecond) {
+			for gone := time.Now(); time.Since(gone) < 5*s.timing.election; synctest.Sleep(50 * time.Millisecond) {
 				if got := s.raft.inst.Load().raft.CurrentTerm(); got != before {
 					t.Fatalf("it stood for election %v after the leader was lost", time.Since(gone))
 				}
@@ -53,7 +53,7 @@ func TestAWitnessHandsOverToWhomItReaches(t *testing.T) {
 		}
 		primary, secondary := nodes["primary"], nodes["secondary"]
 		until(t, 10*time.Second, "all vote", func() bool { return primary.Health().Voters == 3 })
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		net.Cut("primary", "secondary")
 		if res, err := primary.Propose(t.Context(), state.SetMaintenance{Node: "witness", Author: "alice", At: time.Now()}); err != nil || res.Err != nil {
 			t.Fatal(err, res.Err)

@@ -79,7 +79,7 @@ func TestRaftConnectionsEndWithTheirEpoch(t *testing.T) {
 		n := inMemoryWith(t, net, cfg)
 		inMemoryWith(t, net, Config{NodeID: "secondary", Role: cluster.Secondary, Members: two, PairTakeover: takeoverClaim, Claims: claims})
 		until(t, 10*time.Second, "the secondary votes", func() bool { return n.term.Load() != nil && suffrage(n.raft.servers(), "secondary") == "voter" })
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		before := conns.open()
 		if len(before) == 0 {
 			t.Fatal("the leader has no connection to its follower: this tests nothing")
@@ -106,7 +106,7 @@ func TestNoRaftConnectionWhileAnEpochIsAboutToBegin(t *testing.T) {
 		n := inMemory(t, net, "primary", two...)
 		s := inMemory(t, net, "secondary", two...)
 		until(t, 10*time.Second, "both vote", func() bool { return n.Health().Voters == 2 })
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		theirs := s.greeting()
 		if got := n.checkCaller(peer.KindRaft, theirs); got != "" {
 			t.Fatalf("at rest: %q", got)
@@ -154,7 +154,7 @@ func TestNodeThatHasAppliedWhatItsLeaderReplacesStartsFromNothing(t *testing.T) 
 		wires := pipenet.New()
 		n, s := inMemory(t, wires, "primary", two...), inMemory(t, wires, "secondary", two...)
 		until(t, 10*time.Second, "both vote", func() bool { return n.Health().Voters == 2 })
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		log := guardedLog{s.folder.Store, s.raft.fsm, &s.raft.diverged}
 		last, err := log.LastIndex()
 		if err != nil {

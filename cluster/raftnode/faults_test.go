@@ -52,7 +52,7 @@ func mustSet(t *testing.T, n cluster.Coordinator, name string) {
 func TestFormsOnceAllHaveAnsweredAndSaysWhomItWaitsFor(t *testing.T) {
 	bubble(t, clustertest.Three, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
 		c.Start("primary", "secondary")
-		time.Sleep(20 * time.Second)
+		synctest.Sleep(20 * time.Second)
 		for id, want := range map[string]string{"primary": "witness", "secondary": "primary"} {
 			v := c.Node(id).View()
 			if !strings.Contains(v.WaitingFor, want) || v.Leader != "" {
@@ -165,7 +165,7 @@ func TestRestartedMemberCatchesUpWithinFiveSecondsHoweverLongItWasAway(t *testin
 	three(t, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
 		for _, away := range []time.Duration{time.Second, 20 * time.Second, 10 * time.Minute} {
 			c.Crash("secondary")
-			time.Sleep(away)
+			synctest.Sleep(away)
 			mustSet(t, c.Node("primary"), away.String())
 			c.Start("secondary")
 			start := time.Now()
@@ -200,7 +200,7 @@ func TestDifferentClustersRefuseAndNeitherIsWiped(t *testing.T) {
 			return strings.Contains(c.Node("primary").View().Alarm, "another cluster") &&
 				strings.Contains(theirs.Node("secondary").View().Alarm, "another cluster")
 		})
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		if got := c.Node("primary").Health().Voters; got != 1 {
 			t.Errorf("the primary has %d voters, want itself alone", got)
 		}
@@ -248,7 +248,7 @@ func TestTransferInABurstIsNotRefusedForWhatTheOtherOneHadBefore(t *testing.T) {
 func TestTransferToAMemberThatCannotLeadIsRefusedAndHarmless(t *testing.T) {
 	three(t, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
 		c.Isolate("secondary")
-		time.Sleep(3 * time.Second)
+		synctest.Sleep(3 * time.Second)
 		before := len(c.Leads())
 		if err := c.Node("primary").Transfer(t.Context(), "secondary", askedFor); err == nil || !strings.Contains(err.Error(), "unreachable") {
 			t.Errorf("transfer to a member out of contact: got %v", err)
@@ -320,7 +320,7 @@ func TestWitnessAloneNeverLeads(t *testing.T) {
 	three(t, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
 		c.Crash("primary")
 		c.Crash("secondary")
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		if v := c.Node("witness").View(); v.Leader != "" || v.Leading {
 			t.Errorf("the witness alone: got leader %q, leading %v", v.Leader, v.Leading)
 		}
@@ -335,7 +335,7 @@ func TestOneWayLinkLeavesOneLeader(t *testing.T) {
 	three(t, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		for _, cut := range [][2]string{{"primary", "secondary"}, {"secondary", "primary"}, {"primary", "witness"}, {"witness", "primary"}} {
 			b.Net.CutOneWay(cut[0], cut[1])
-			time.Sleep(10 * time.Second)
+			synctest.Sleep(10 * time.Second)
 			mustSet(t, c.Node(c.AwaitLeader(10*time.Second)), "cut "+cut[0]+" "+cut[1])
 			b.Net.Heal(cut[0], cut[1])
 			c.AwaitSameState(10 * time.Second)
@@ -356,7 +356,7 @@ func TestCrashOfTheLeaderIsNoticedOnceTheTimeoutIsOver(t *testing.T) {
 			}
 			c.Start(leader)
 			c.AwaitSameState(10 * time.Second)
-			time.Sleep(5 * time.Second)
+			synctest.Sleep(5 * time.Second)
 		}
 	})
 }
@@ -366,7 +366,7 @@ func TestCloseIsBoundedThoughPeersSwallowEverything(t *testing.T) {
 	for _, id := range []string{"primary", "secondary", "witness"} {
 		three(t, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
 			c.Isolate(id)
-			time.Sleep(100 * time.Millisecond) // what is on its way hangs
+			synctest.Sleep(100 * time.Millisecond) // what is on its way hangs
 			begun := time.Now()
 			c.Crash(id)
 			if took := time.Since(begun); took > 2*time.Second {

@@ -2,6 +2,7 @@ package raftnode_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster/clustertest"
@@ -23,7 +24,7 @@ func TestASingleNodeLeadsAtOnceWhileItsNewMembersAreMissing(t *testing.T) {
 					}
 					c.Start("primary")
 					c.AwaitLeader(time.Second)
-					time.Sleep(time.Minute)
+					synctest.Sleep(time.Minute)
 				}
 				for _, m := range shape[1:] {
 					c.Start(m.NodeID)

@@ -58,7 +58,7 @@ func TestIdentityThatHangsEndsTheProcess(t *testing.T) {
 				defer net.Heal("primary", "secondary")
 				defer close(disk.ended)
 				until(t, 10*time.Second, "both vote", func() bool { return n.term.Load() != nil && n.Health().Voters == 2 })
-				time.Sleep(time.Second)
+				synctest.Sleep(time.Second)
 				disk.op.Store("identity")
 				provoke(net, func() {
 					if err := other.Close(); err != nil {
@@ -105,7 +105,7 @@ func TestASingleNodeOutlastsAShortStall(t *testing.T) {
 			}})
 			until(t, 10*time.Second, "it leads", func() bool { return n.View().Leading })
 			stalls.Store(true)
-			time.Sleep(time.Minute)
+			synctest.Sleep(time.Minute)
 			if err := n.Failure(); (err != nil) != ends || n.View().Leading == ends {
 				t.Errorf("a stall of %v: got the failure %v, want one: %v", stall, err, ends)
 			}

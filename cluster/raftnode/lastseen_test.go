@@ -3,7 +3,6 @@ package raftnode
 import (
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -29,7 +28,7 @@ func TestANodeRestartedTwiceInAMinuteIsNoClone(t *testing.T) {
 			if _, is := p.runningDuplicate(); is {
 				t.Errorf("%s: an alarm before anybody has answered", name)
 			}
-			time.Sleep(2 * peer.StatusTimeout)
+			synctest.Sleep(2 * peer.StatusTimeout)
 			p.recordGreeting(greeting{Process: c.answers})
 			if from, got := p.runningDuplicate(); got != c.want || from != "192.0.2.7" {
 				t.Errorf("%s: two processes: %v, from %q; want %v", name, got, from, c.want)

@@ -89,12 +89,12 @@ func TestHandoverThatNeverEndsHasRaftRebuilt(t *testing.T) {
 		until(t, 10*time.Second, "it leads", func() bool { return n.View().Leading })
 		term, before := n.term.Load(), n.raft.inst.Load()
 		term.observeProposal(raft.ErrLeadershipTransferInProgress)
-		time.Sleep(2 * n.timing.election)
+		synctest.Sleep(2 * n.timing.election)
 		term.observeProposal(raft.ErrLeadershipTransferInProgress)
 		if n.term.Load() != term {
 			t.Fatal("the term was ended before three election timeouts")
 		}
-		time.Sleep(n.timing.election + time.Millisecond)
+		synctest.Sleep(n.timing.election + time.Millisecond)
 		term.observeProposal(raft.ErrLeadershipTransferInProgress)
 		until(t, 10*time.Second, "it leads with another raft", func() bool { return n.View().Leading && n.raft.inst.Load() != before })
 		if now := n.View().Token; now.Compare(term.token) <= 0 {
@@ -115,7 +115,7 @@ func TestHandoverThatOutlastsItsLeadershipHasRaftRebuilt(t *testing.T) {
 		before := n.raft.inst.Load()
 		net.Cut("primary", "secondary")
 		net.Cut("secondary", "witness")
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		if _, err := n.Propose(t.Context(), state.SetManagementGroup{Name: "what the secondary lacks"}); err != nil {
 			t.Fatal(err)
 		}
@@ -123,7 +123,7 @@ func TestHandoverThatOutlastsItsLeadershipHasRaftRebuilt(t *testing.T) {
 			if err := before.raft.LeadershipTransferToServer("secondary", "secondary:8086").Error(); err == nil {
 				t.Fatal("a member that is away was handed leadership")
 			}
-			time.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 		}
 		net.Cut("primary", "witness")
 		until(t, 10*time.Second, "it leads no more", func() bool { return before.raft.State() != raft.Leader })
@@ -140,7 +140,7 @@ func TestHandoverThatEndsIsNotTakenForStuck(t *testing.T) {
 			if s.observe(raft.ErrLeadershipTransferInProgress, time.Second) {
 				t.Fatal("stuck, although proposals succeed in between")
 			}
-			time.Sleep(2 * time.Second)
+			synctest.Sleep(2 * time.Second)
 			s.observe(nil, time.Second)
 		}
 	})
@@ -370,7 +370,7 @@ func TestReasonOfANodeThatIsElectedAgain(t *testing.T) {
 		}
 		n.raft.leadership.stop()
 		until(t, 10*time.Second, "its term has ended", func() bool { return n.term.Load() == nil })
-		time.Sleep(700 * time.Millisecond)
+		synctest.Sleep(700 * time.Millisecond)
 		if got := n.leaderChangeReason("primary").Text; !strings.Contains(got, "elected again, 7") || !strings.Contains(got, "ms after it was paused") {
 			t.Errorf("got %q", got)
 		}

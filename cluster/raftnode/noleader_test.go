@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster"
@@ -107,7 +108,7 @@ func TestNodesThatLackDataNameTheCureWhenNobodyCanBeElected(t *testing.T) {
 				mustSet(t, cl.Node("primary"), "newest")
 				cl.AwaitSameState(time.Second)
 				c.befalls(cl, b)
-				time.Sleep(20 * time.Second)
+				synctest.Sleep(20 * time.Second)
 				for _, m := range c.shape {
 					if n := cl.Node(m.NodeID); n != nil {
 						if v := n.View(); v.Leader != "" || !strings.HasPrefix(v.WaitingFor, c.says) || v.Remedy != c.do {
@@ -162,7 +163,7 @@ func TestPairAvailabilityTakesOverFromALeaderThatCameBackWithoutItsNewestData(t 
 				lost := time.Now()
 				replaced(b, old)
 				c.Start("primary")
-				time.Sleep(5 * time.Second)
+				synctest.Sleep(5 * time.Second)
 				if do := c.Node("secondary").View().Remedy; !wordingtest.HasAction(do, cluster.ImpasseTakeoverDue.Cause()) || !strings.Contains(do, "secondary") {
 					t.Errorf("after five seconds: to do: %q", do)
 				}
@@ -187,11 +188,11 @@ func TestNodeThatCannotReadTheClaimsIsNoLeaderAndCanTakeOver(t *testing.T) {
 		c.Crash("secondary")
 		c.Eventually(10*time.Second, "the primary goes on alone", func() bool { v := c.Node("primary").View(); return v.Leading && v.Token.Epoch.Number == 2 })
 		mustSet(t, c.Node("primary"), "alone")
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		c.Crash("primary")
 		b.Claims.SetUnreachable("primary", true)
 		c.Start("primary")
-		time.Sleep(20 * time.Second)
+		synctest.Sleep(20 * time.Second)
 		v := c.Node("primary").View()
 		if v.Leader != "" || !strings.Contains(v.WaitingFor, "has read the claims") || v.Impasse != cluster.ImpasseClaimsUnreadable ||
 			!strings.Contains(v.Remedy, "http://primary:8085/maintenance") {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster/clustertest"
@@ -104,12 +105,12 @@ func TestOlderCopyDoesNotUseAClaimOnceMore(t *testing.T) {
 		c.Crash("secondary")
 		b.SetDisk("secondary", old)
 		c.Start("secondary")
-		time.Sleep(30 * time.Second)
+		synctest.Sleep(30 * time.Second)
 		if v := c.Node("secondary").View(); v.Leading || !strings.Contains(v.WaitingFor, "older copy") {
 			t.Fatalf("the older copy: leading %v, says %q", v.Leading, v.WaitingFor)
 		}
 		c.Start("primary")
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		if err := c.TakeOver(t.Context(), "primary", "alice", true); err != nil { // whose vote the other one would need is gone
 			t.Fatal(err)
 		}
@@ -200,7 +201,7 @@ func TestNodeRejoinsAnOlderCopyThatLeadsWithoutIt(t *testing.T) {
 				c.Start()
 				c.AwaitVoters(len(story.shape), 30*time.Second)
 				c.Crash(story.kept)
-				time.Sleep(5 * time.Second) // the leader of a pair becomes the only voter
+				synctest.Sleep(5 * time.Second) // the leader of a pair becomes the only voter
 				write(1)
 				if story.kept == "witness" { // the longest log wins both elections, so that no term has two names
 					c.Crash("secondary")
@@ -229,7 +230,7 @@ func TestNodeRejoinsAnOlderCopyThatLeadsWithoutIt(t *testing.T) {
 					c.Start(story.kept)
 				}
 				c.AwaitSameState(30 * time.Second)
-				time.Sleep(time.Minute)
+				synctest.Sleep(time.Minute)
 				c.AwaitVoters(len(story.shape), time.Second)
 				if v := c.Node(story.kept).View(); !v.State.HasParked("p", alert.ID{1}) || len(v.Archives) != 1 {
 					t.Errorf("got %d parked entries and %d archives, want one of each", len(v.State.ParkedList("p")), len(v.Archives))

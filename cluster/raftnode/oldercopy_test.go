@@ -22,7 +22,7 @@ func TestAQuickRestartIsNotCalledAClone(t *testing.T) {
 		}
 		p.recordGreeting(restarted)
 		p.recordDuplicate(restarted) // its call was judged just before its answer came
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		p.recordGreeting(restarted)
 		if _, is := p.runningDuplicate(); is {
 			t.Error("the process counts as its own clone")

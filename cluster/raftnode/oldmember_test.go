@@ -36,16 +36,16 @@ func TestAStandbyWaitsForARefusedLeaderThatIsBeingUpgraded(t *testing.T) {
 		net := pipenet.New()
 		n, s := inMemory(t, net, "primary", two...), inMemory(t, net, "secondary", two...)
 		until(t, 10*time.Second, "both vote", func() bool { return n.Health().Voters == 2 })
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		g := n.greeting()
 		n.Close()
 		g.MaxKind = state.PreviousMaxKind - 1
 		for range 10 * s.cfg.TakeoverAfter / peer.StatusInterval {
-			time.Sleep(peer.StatusInterval)
+			synctest.Sleep(peer.StatusInterval)
 			s.others.recordGreeting(g) // as from a refused handshake
 		}
 
-		time.Sleep(s.cfg.TakeoverAfter - time.Second)
+		synctest.Sleep(s.cfg.TakeoverAfter - time.Second)
 		if s.View().Leading {
 			t.Error("the standby has taken over before TakeoverAfter")
 		}

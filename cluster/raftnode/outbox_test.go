@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster"
@@ -102,7 +103,7 @@ func TestYieldHandsOverRequestsOnce(t *testing.T) {
 		}
 		c.AwaitSameState(time.Second)
 		c.Isolate("primary")
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		for i := 2; i <= 3; i++ {
 			if res, err := accept(t, c.Node("primary"), request("primary", i), 9); err != nil || res.Err != nil {
 				t.Fatal(res.Err, err)

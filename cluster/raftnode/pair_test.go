@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster"
@@ -82,7 +83,7 @@ func TestPairLinkCutLeaderGoesOnAndTakesTheOtherBack(t *testing.T) {
 		pair(t, mode, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
 			c.Isolate("secondary")
 			mustSetWithin(t, c.Node("primary"), "alone", 2500*time.Millisecond)
-			time.Sleep(5 * time.Second) // below availability's patience
+			synctest.Sleep(5 * time.Second) // below availability's patience
 			c.Heal("secondary")
 			c.AwaitVoters(2, 5*time.Second)
 			c.AwaitSameState(time.Second)
@@ -99,7 +100,7 @@ func TestPairFollowersDiskFullLeaderGoesOn(t *testing.T) {
 		pair(t, mode, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 			b.Disk("secondary").SetFull(0)
 			mustSetWithin(t, c.Node("primary"), "alone", 4*time.Second)
-			time.Sleep(3 * time.Second)
+			synctest.Sleep(3 * time.Second)
 			mustSetWithin(t, c.Node("primary"), "still alone", 200*time.Millisecond)
 			b.Disk("secondary").Heal()
 			if c.HasExited("secondary") { // a term could not be kept, which raft does not survive: its service manager restarts it
@@ -136,7 +137,7 @@ func TestPairOperatorModeLeaderLostStaysDownUntilTakeoverAndTheOldLeaderYields(t
 	pair(t, "operator", func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
 		c.Isolate("primary")
 		mustSetWithin(t, c.Node("primary"), "old leader alone", 3*time.Second)
-		time.Sleep(10 * time.Minute)
+		synctest.Sleep(10 * time.Minute)
 		s := c.Node("secondary")
 		if v := s.View(); v.Leading || v.Leader != "" || !v.TakeoverPreview.Possible || !v.TakeoverPreview.AutomaticAt.IsZero() {
 			t.Fatalf("the survivor: leader %q, outlook %+v, want none, and a takeover offered", v.Leader, v.TakeoverPreview)
@@ -206,7 +207,7 @@ func TestPairAvailabilityBeginsItsPatienceAnewAfterAPause(t *testing.T) {
 			pair(t, "availability", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 				c.AllowOverlap(true)
 				c.Isolate("primary")
-				time.Sleep(10 * time.Second)
+				synctest.Sleep(10 * time.Second)
 				sleep(c, b)
 				paused := time.Now()
 				c.AwaitLeader(time.Minute, "primary")
@@ -224,7 +225,7 @@ func TestPairAvailabilityDoesNotTakeOverWhileItMayNot(t *testing.T) {
 	pair(t, "availability", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		b.MayTakeOver = func(string) error { return errors.New("reaches no LAM") }
 		c.Crash("primary")
-		time.Sleep(5 * time.Minute)
+		synctest.Sleep(5 * time.Minute)
 		if c.Node("secondary").View().Leading {
 			t.Error("it leads although it can do nothing")
 		}
@@ -258,7 +259,7 @@ func TestYieldHandsOverParkedEntriesAndSettings(t *testing.T) {
 		mustPropose(t, p, state.SetConfig{Text: []byte("one"), Author: "x", At: time.Now()})
 		c.AwaitSameState(time.Second)
 		c.Isolate("primary")
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		mustPropose(t, p, state.SetConfig{ExpectedVersion: 1, Text: []byte("two"), Author: "made alone", At: time.Now()})
 		mustPropose(t, p, state.Commit{Pipeline: "a", Parked: []state.Parked{{Key: [16]byte{7}, At: time.Now(), Reason: "refused while alone", Payload: []byte("x")}}})
 		c.AllowOverlap(true)
@@ -294,7 +295,7 @@ func mustPropose(t *testing.T, n cluster.Coordinator, op state.Op) {
 func TestTakeoverInterruptedByAKillIsFinishedAtTheNextStart(t *testing.T) {
 	pair(t, "operator", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		c.Crash("primary")
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		b.Disk("secondary").SetDelay(2 * time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second) // its decision is kept by then, and no more
 		defer cancel()
@@ -353,7 +354,7 @@ func TestNodeThatFormedTheClusterAsksBeforeItLeadsAgain(t *testing.T) {
 			v := c.Node("primary").View()
 			return v.Leading && v.Token.Epoch.Number == 2
 		})
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		c.AllowOverlap(true)
 		if err := c.TakeOver(t.Context(), "secondary", "alice", true); err != nil {
 			t.Fatal(err)

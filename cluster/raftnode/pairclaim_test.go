@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster"
@@ -48,7 +49,7 @@ func TestPairClaimBothOutOfReachNobodyLeads(t *testing.T) {
 			b.Claims.SetUnreachable(id, true)
 		}
 		c.Isolate("primary")
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		for _, id := range []string{"primary", "secondary"} {
 			if c.Node(id).View().Leading {
 				t.Errorf("%s leads without a claim", id)
@@ -70,11 +71,11 @@ func TestPairClaimOperatorsForceGoesPastAClaimThatIsNeverUsed(t *testing.T) {
 		b.Claims.LoseResponses("primary", true)
 		b.Claims.SetUnreachable("secondary", true)
 		c.Crash("secondary")
-		time.Sleep(5 * time.Second) // the claim is the primary's, which does not know it
+		synctest.Sleep(5 * time.Second) // the claim is the primary's, which does not know it
 		c.Crash("primary")
 		c.Start("secondary")
 		b.Claims.SetUnreachable("secondary", false)
-		time.Sleep(30 * time.Second)
+		synctest.Sleep(30 * time.Second)
 		if c.Node("secondary").View().Leading {
 			t.Fatal("it leads by itself although the claim is another's")
 		}
@@ -103,7 +104,7 @@ func TestPairClaimOperatorsTakeoverMakesTheClaim(t *testing.T) {
 		c.AwaitSameState(time.Second)
 		b.Claims.SetUnreachable("primary", true)
 		c.Isolate("primary")
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		if err := c.TakeOver(t.Context(), "secondary", "alice", false); err != nil {
 			t.Fatal(err)
 		}
@@ -118,7 +119,7 @@ func TestPairClaimOperatorsTakeoverMakesTheClaim(t *testing.T) {
 func TestPairClaimSoleVoterThatCannotReadTheClaimsAtItsStartDoesNotLead(t *testing.T) {
 	pair(t, "claim", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		c.Crash("secondary")
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		mustSet(t, c.Node("primary"), "alone")
 		c.Crash("primary")
 		b.Claims.SetUnreachable("primary", true)
@@ -158,7 +159,7 @@ func TestPairClaimNodeThatHasHeardOfItsDemotionDoesNotTakeOver(t *testing.T) {
 		c.AwaitVoters(2, 10*time.Second)
 		leftBehind() // this time it has to wait for its vote
 		c.Eventually(10*time.Second, "it hears of that", func() bool { return member(t, c, "secondary", "secondary").Suffrage == "nonvoter" })
-		time.Sleep(500 * time.Millisecond)
+		synctest.Sleep(500 * time.Millisecond)
 		if got := member(t, c, "secondary", "secondary").Suffrage; got != "nonvoter" {
 			t.Fatalf("it is a %s: this tests nothing", got)
 		}

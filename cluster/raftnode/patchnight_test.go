@@ -2,6 +2,7 @@ package raftnode_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster/clustertest"
@@ -53,7 +54,7 @@ func TestPairAvailabilityTakesOverAfterItsOwnRestart(t *testing.T) {
 					if err := way.end(c, id); err != nil {
 						t.Fatal(err)
 					}
-					time.Sleep(way.between)
+					synctest.Sleep(way.between)
 				}
 				c.Start(way.back)
 				takesOverAfter(t, c, way.back, bootWait)
@@ -71,9 +72,9 @@ func TestPairMachinesThatBootOneAfterTheOtherNeedNoTakeover(t *testing.T) {
 		c.Crash("primary")
 		c.Crash("secondary")
 		c.Start("secondary")
-		time.Sleep(bootWait - 2*time.Second)
+		synctest.Sleep(bootWait - 2*time.Second)
 		reunite(c, "primary")
-		time.Sleep(bootWait)
+		synctest.Sleep(bootWait)
 		if got := c.Node("secondary").View().Token.Epoch.Number; got != 1 {
 			t.Errorf("epoch: got %d, want 1", got)
 		}
@@ -150,9 +151,9 @@ func TestPairAvailabilityHeedsMaintenanceAfterARestart(t *testing.T) {
 				c.Start("secondary")
 				tookOver := func() bool { return c.Node("secondary").View().Token.Epoch.Number > 1 }
 				if way.after == 0 {
-					time.Sleep(10 * time.Minute)
+					synctest.Sleep(10 * time.Minute)
 				}
-				time.Sleep(way.after - time.Second)
+				synctest.Sleep(way.after - time.Second)
 				if tookOver() {
 					t.Fatal("it took over in maintenance")
 				}
@@ -210,7 +211,7 @@ func TestTheReturningPartnerHandsOverWhatTheOlderCopyLacks(t *testing.T) {
 				for i := range commits {
 					mustPropose(t, p, state.Commit{Pipeline: "p", Cursor: alert.Millis(i)})
 				}
-				time.Sleep(30 * time.Second) // for a snapshot
+				synctest.Sleep(30 * time.Second) // for a snapshot
 				c.Crash("primary")
 
 				c.Start("secondary")

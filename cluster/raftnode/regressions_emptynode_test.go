@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster"
@@ -53,7 +54,7 @@ func TestNodeThatHoldsNothingYetOfItsEpochTakesNothingOfAnOlderOne(t *testing.T)
 		split(t, c, b)
 		b.Net.Heal("witness", "primary")
 		for range 300 {
-			time.Sleep(100 * time.Millisecond)
+			synctest.Sleep(100 * time.Millisecond)
 			if c.Node("primary").View().Leading {
 				t.Fatal("the primary leads the older epoch again, with the vote of a node that belongs to the newer one")
 			}
@@ -95,7 +96,7 @@ func TestNodeThatHoldsNothingWaitsForALargeSnapshot(t *testing.T) {
 		}
 		c.AwaitSameState(10 * time.Second)
 		c.Crash("primary")
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		if err := c.TakeOver(t.Context(), "secondary", "alice", true); err != nil { // leaves a snapshot, and no log
 			t.Fatal(err)
 		}
@@ -136,7 +137,7 @@ func TestNodeThatHoldsNothingIsTakenInByAnotherClusterWhenItsOwnIsGone(t *testin
 func TestPrimaryThatHoldsNothingFormsANewClusterWhenItsOwnIsGone(t *testing.T) {
 	pair(t, "operator", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		c.Crash("primary")
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		if err := c.TakeOver(t.Context(), "secondary", "alice", true); err != nil {
 			t.Fatal(err)
 		}
@@ -187,7 +188,7 @@ func TestNodeThatHoldsOnlyTheBeginningOfTheLogNeverLeads(t *testing.T) {
 			c.Start("secondary")
 			c.AwaitVoters(2, 10*time.Second)
 			c.AwaitSameState(time.Second)
-			time.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 			if err := c.Node("primary").Transfer(t.Context(), "secondary", askedFor); err != nil {
 				t.Fatal(err)
 			}
@@ -204,7 +205,7 @@ func TestNodeThatHoldsOnlyTheBeginningOfTheLogNeverLeads(t *testing.T) {
 					if c.Node("primary").View().Leading {
 						t.Fatal("a node that was only being sent the cluster's data leads")
 					}
-					time.Sleep(100 * time.Millisecond)
+					synctest.Sleep(100 * time.Millisecond)
 				}
 				c.Crash("primary")
 				c.Start("primary")
@@ -279,7 +280,7 @@ func TestNodeKilledWhileItIsTakenInIsTakenInAtItsNextStart(t *testing.T) {
 			c.Start("secondary")
 			b.Disk("secondary").SetDelay(400 * time.Millisecond)
 			c.Eventually(20*time.Second, "the secondary is taken in", func() bool { return suffrage(c, "secondary") != "none" })
-			time.Sleep(d)
+			synctest.Sleep(d)
 			c.Crash("secondary")
 			b.Disk("secondary").Heal()
 			c.Start("secondary")

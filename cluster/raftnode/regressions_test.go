@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster/clustertest"
@@ -18,7 +19,7 @@ func TestRaftStartedAnewAppliesNothingTwice(t *testing.T) {
 		mustPropose(t, c.Node("primary"), state.Commit{Pipeline: "p", Parked: []state.Parked{{Key: alert.ID{1}, At: time.Now(), Reason: "x"}}})
 		mustPropose(t, c.Node("primary"), state.Unpark{Pipeline: "p", Keys: []alert.ID{{1}}})
 		b.JumpClock("primary", time.Hour) // its raft is restarted
-		time.Sleep(time.Second)           // once it has looked
+		synctest.Sleep(time.Second)       // once it has looked
 		c.AwaitLeader(10 * time.Second)
 		mustSet(t, c.Node("primary"), "after")
 		c.AwaitSameState(10 * time.Second)
@@ -29,7 +30,7 @@ func TestRaftStartedAnewAppliesNothingTwice(t *testing.T) {
 func TestNodeThatYieldsRightAfterItsStartHandsOverWhatItsLogHolds(t *testing.T) {
 	pair(t, "operator", func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
 		c.Isolate("primary")
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		mustPropose(t, c.Node("primary"), state.Commit{Pipeline: "p", Parked: []state.Parked{{Key: alert.ID{1}, At: time.Now(), Reason: "x"}}})
 		c.AllowOverlap(true)
 		if err := c.TakeOver(t.Context(), "secondary", "alice", false); err != nil {
@@ -74,7 +75,7 @@ func TestLeaderWhoseDiskHangsWhenItsLinkIsCutEndsWithItsLease(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		go set(ctx, c.Node("primary"), "during") //nolint:errcheck // it only makes the leader write
-		time.Sleep(100 * time.Millisecond)
+		synctest.Sleep(100 * time.Millisecond)
 		cut := time.Now()
 		c.Isolate("primary")
 		c.AwaitLeader(10*time.Second, "primary")
@@ -114,7 +115,7 @@ func TestClaimOfANodeThatIsKilledBeforeItUsesItIsUsedAtItsNextStart(t *testing.T
 	pair(t, "claim", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		b.Claims.SetDelay("secondary", 2500*time.Millisecond) // the claim is made after all, and nobody is told
 		c.Crash("primary")
-		time.Sleep(6 * time.Second)
+		synctest.Sleep(6 * time.Second)
 		if v := c.Node("secondary").View(); v.Leading {
 			t.Fatal("the secondary knows of its claim: this tests nothing")
 		}
@@ -139,9 +140,9 @@ func TestClaimThatIsWonLateWaitsForTheLeaderOfTheMeantimeToStop(t *testing.T) {
 			b.Claims.SetUnreachable("primary", true)
 			b.Claims.SetDelay("secondary", 1500*time.Millisecond)
 			c.Isolate("primary")
-			time.Sleep(3500 * time.Millisecond)
+			synctest.Sleep(3500 * time.Millisecond)
 			c.Heal("primary")
-			time.Sleep(d)
+			synctest.Sleep(d)
 			b.Claims.SetDelay("secondary", 0)
 			c.Isolate("primary") // two that lead at once are the watch's to find
 			c.Eventually(30*time.Second, "the claim is used", func() bool {
@@ -163,14 +164,14 @@ func TestClaimThatTheLeaderHasUsedCausesNoTakeover(t *testing.T) {
 			b.Claims.SetUnreachable("primary", true)
 			b.Claims.SetUnreachable("secondary", true)
 			c.Isolate("primary")
-			time.Sleep(4*time.Second + d)
+			synctest.Sleep(4*time.Second + d)
 			c.Heal("primary")
 			leader := c.AwaitLeader(time.Minute)
 			c.Isolate(leader)
 			b.Claims.SetUnreachable(leader, false)
 			c.Eventually(30*time.Second, "the claim is used", func() bool { return c.Node(leader).View().Token.Epoch.Number > 1 })
 			first := c.Node(leader).View().Token
-			time.Sleep(15 * time.Second)
+			synctest.Sleep(15 * time.Second)
 			if v := c.Node(leader).View(); !v.Leading || v.Token != first {
 				t.Errorf("got term %s (leading: %v), want term %s to last", v.Token, v.Leading, first)
 			}
@@ -187,9 +188,9 @@ func TestNodeKilledWhileItTakesOverFormsNoClusterOfItsOwn(t *testing.T) {
 			b.Wipe("secondary")
 			b.Disk("primary").SetDelay(400 * time.Millisecond)
 			b.JumpClock("primary", time.Hour) // its raft is restarted, and a claim is made before the other node was waited for
-			time.Sleep(2300 * time.Millisecond)
+			synctest.Sleep(2300 * time.Millisecond)
 			c.Start("secondary")
-			time.Sleep(d)
+			synctest.Sleep(d)
 			c.Crash("primary")
 			b.Disk("primary").Heal()
 			c.Start("primary")
@@ -232,7 +233,7 @@ func TestRestartInAPairWithClaimsHandsOverNothingAndKeepsACopyUntilItWasTakenIn(
 		c.Crash("secondary")
 		c.Crash("primary")
 		c.Start("primary")
-		time.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		if got := archives() - put; got != 1 {
 			t.Errorf("copies of a node that has nothing yet: got %d", got)
 		}

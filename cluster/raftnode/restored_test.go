@@ -3,6 +3,7 @@ package raftnode_test
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster"
@@ -37,7 +38,7 @@ func TestRestoredCopyIsPutAsideAndHasNoVoteUntilItHasCaughtUp(t *testing.T) {
 					c.Start("secondary") // at the very start number that the copy will have
 					mustSet(t, c.Node("primary"), "after the copy")
 					c.AwaitSameState(10 * time.Second)
-					time.Sleep(time.Second)
+					synctest.Sleep(time.Second)
 					c.Crash("secondary")
 				}
 				copyAt(c)
@@ -124,7 +125,7 @@ func TestCloneThatCameWhileTheOriginalWasAwayIsRefusedOnceItIsBack(t *testing.T)
 		clone.Eventually(10*time.Second, "the clone is in contact with the others", func() bool {
 			return inContact(member(t, clone, "secondary", "primary")) && inContact(member(t, clone, "secondary", "witness"))
 		})
-		time.Sleep(10 * time.Second) // it has asked them for their votes
+		synctest.Sleep(10 * time.Second) // it has asked them for their votes
 		c.Start("secondary")
 		for _, id := range []string{"primary", "witness"} {
 			c.Eventually(10*time.Second, "an alarm on the "+id, func() bool {
@@ -136,7 +137,7 @@ func TestCloneThatCameWhileTheOriginalWasAwayIsRefusedOnceItIsBack(t *testing.T)
 		})
 		c.Crash("primary")
 		c.Crash("secondary")
-		time.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		if v := clone.Node("secondary").View(); v.Leader != "" || v.Leading {
 			t.Errorf("the clone takes part: leader %q", v.Leader)
 		}
@@ -173,7 +174,7 @@ func TestCopyFromBeforeAWipeIsPutAsideToo(t *testing.T) {
 		known(c, "secondary")
 		mustSet(t, c.Node("primary"), "after the copy")
 		c.AwaitSameState(time.Second)
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		c.Crash("secondary")
 		b.SetDisk("secondary", old)
 		c.Start("secondary")

@@ -3,6 +3,7 @@ package raftnode_test
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -62,7 +63,7 @@ func TestHalvesThatRemoveEachOtherBothContinueAndSaySo(t *testing.T) {
 		mustRemove(t, s, "primary", "secondary")
 		mustRemove(t, s, "secondary", "primary")
 		s.Heal("secondary")
-		time.Sleep(30 * time.Second)
+		synctest.Sleep(30 * time.Second)
 		for _, id := range []string{"primary", "secondary"} {
 			if v := s.Node(id).View(); !v.Leading || !strings.Contains(v.Alarm, "keeps running") {
 				t.Errorf("%s: got leading %v, alarm %q", id, v.Leading, v.Alarm)
@@ -111,7 +112,7 @@ func TestNobodyYieldsToTheEpochOfARetiredMachine(t *testing.T) {
 		b.Net.BlockDials("secondary", "primary") // it learns by the call that it answers with its epoch
 		b.Net.Heal("secondary", "primary")
 		s.AwaitRetirement("secondary", 10*time.Second)
-		time.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		if v := s.Node("primary").View(); !v.Leading || v.Token != before {
 			t.Errorf("got leading %v in term %v, want term %v", v.Leading, v.Token, before)
 		}
@@ -139,7 +140,7 @@ func TestWitnessThatWasLeftOutOfARollbackIsNamed(t *testing.T) {
 		s.Configure(clustertest.Three, "witness")
 		restored := s.SeparateCluster() // its terms go back
 		restored.Start("primary", "secondary", "witness")
-		time.Sleep(15 * time.Second) // later, the witness may be elected with its log from the abandoned history, as the manual warns
+		synctest.Sleep(15 * time.Second) // later, the witness may be elected with its log from the abandoned history, as the manual warns
 		for host, want := range map[string]string{"primary": "stop witness, empty its DataDir", "witness": "empty this witness's DataDir"} {
 			// A single handshake may end without a reason, since the witness closes a retired machine's connections every 5 s.
 			restored.Eventually(2*time.Second, host+" advises: "+want, func() bool { return strings.Contains(restored.Node(host).View().Alarm, want) })
@@ -167,10 +168,10 @@ func TestMachineKeepsItsIDWhenItRejoins(t *testing.T) {
 func TestRemovedRunningMemberIsNotAddedAgain(t *testing.T) {
 	for after := time.Duration(0); after < time.Second; after += 330 * time.Millisecond { // anywhere between two questions to it
 		onSite(t, clustertest.Three, "", func(t *testing.T, s *clustertest.Site, _ *clustertest.Memory) {
-			time.Sleep(after)
+			synctest.Sleep(after)
 			mustRemove(t, s, "secondary", "witness")
 			s.AwaitRetirement("witness", time.Second)
-			time.Sleep(3 * time.Second)
+			synctest.Sleep(3 * time.Second)
 			if m, _ := s.Node("primary").View().Member("witness"); m.Suffrage != "none" {
 				t.Errorf("its suffrage is %q", m.Suffrage)
 			}
@@ -202,10 +203,10 @@ func TestRefusedRemovalsRetireNothing(t *testing.T) {
 		mustNotRemove(t, s, "witness", "primary", "a witness cannot")
 		mustNotRemove(t, s, "secondary", "primary", "is the leader")
 		s.Crash("witness")
-		time.Sleep(3 * time.Second)
+		synctest.Sleep(3 * time.Second)
 		mustNotRemove(t, s, "primary", "secondary", "witness is unreachable")
 		s.Crash("secondary")
-		time.Sleep(3 * time.Second)
+		synctest.Sleep(3 * time.Second)
 		mustNotRemove(t, s, "primary", "secondary", cluster.ErrNoLeader.Error())
 	})
 }
@@ -223,7 +224,7 @@ func TestNodeThatWasLeftOutShowsAMemberThatWasAddedAgainAsReplaced(t *testing.T)
 		s.Install("new", "witness", members)
 		s.Start("new")
 		s.AwaitVoters(3, time.Minute)
-		time.Sleep(3 * time.Second)
+		synctest.Sleep(3 * time.Second)
 		s.RequireRetiredInView("secondary", "witness", cluster.Replaced)
 	})
 }
@@ -232,7 +233,7 @@ func TestNewMachineThatCannotJoinRetiresNothing(t *testing.T) {
 	onSite(t, clustertest.Pair, "operator", func(_ *testing.T, s *clustertest.Site, _ *clustertest.Memory) {
 		s.Crash("primary")
 		s.AddAt("primary", "new", "secondary")
-		time.Sleep(20 * time.Second)
+		synctest.Sleep(20 * time.Second)
 		s.RequireRetiredInView("secondary", "primary", "")
 	})
 }
@@ -244,7 +245,7 @@ func TestRunningLeaderIsReplaced(t *testing.T) {
 			s.AllowRetirement("primary")
 			s.AddAt("primary", "new", "secondary")
 			if takeover != "availability" { // the old machine continues alone, so nobody adds the new one
-				time.Sleep(20 * time.Second)
+				synctest.Sleep(20 * time.Second)
 				s.AllowOverlap(true)
 				if err := s.TakeOver(t.Context(), "secondary", "alice", true); err != nil {
 					t.Fatal(err)
@@ -264,7 +265,7 @@ func TestAnotherConnectorAtTheOldAddressIsLeftAlone(t *testing.T) {
 		s.Install("primary", "primary", members)
 		s.Install("other", "secondary", members)
 		other.Start("primary")
-		time.Sleep(15 * time.Second) // it is called while it belongs to no cluster
+		synctest.Sleep(15 * time.Second) // it is called while it belongs to no cluster
 		other.Start("other")
 		other.AwaitHealthy()
 		s.AwaitHealthy()
@@ -278,7 +279,7 @@ func TestAnotherConnectorAtTheOldAddressIsLeftAlone(t *testing.T) {
 func TestTotalLossForgetsTheRetiredMachines(t *testing.T) {
 	onSite(t, clustertest.Pair, "availability", func(t *testing.T, s *clustertest.Site, _ *clustertest.Memory) {
 		s.Crash("secondary")
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		mustRemove(t, s, "primary", "secondary")
 		s.Crash("primary")
 		s.Install("primary", "primary", clustertest.Pair)
@@ -323,7 +324,7 @@ func TestRemovalIsRefusedRightAfterTheOtherVoterCrashed(t *testing.T) {
 func TestRemovalIsAcceptedRightAfterTheOtherVoterStarted(t *testing.T) {
 	onSite(t, clustertest.Three, "", func(t *testing.T, s *clustertest.Site, _ *clustertest.Memory) {
 		s.Crash("secondary")
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		s.Start("secondary")
 		mustRemove(t, s, "primary", "witness")
 		s.AwaitRetirement("witness", 10*time.Second)
@@ -341,7 +342,7 @@ func TestRemovalIsRefusedRightAfterTheOtherVoterLostData(t *testing.T) {
 				s.Snapshot("witness", "snapshot")
 				s.AwaitHealthy()
 				s.Crash("witness")
-				time.Sleep(time.Second)
+				synctest.Sleep(time.Second)
 				s.AllowRetirement("witness")
 				lose(s)
 				s.Start("witness")

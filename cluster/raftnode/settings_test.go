@@ -52,10 +52,10 @@ func TestNodesWithOtherSettingsSaySo(t *testing.T) {
 					nodes, logs = append(nodes, inMemoryLogged(t, net, cfg, log)), append(logs, out)
 				}
 				until(t, 10*time.Second, "all vote", func() bool { return nodes[0].Health().Voters == len(nodes) })
-				time.Sleep(10 * time.Second)
+				synctest.Sleep(10 * time.Second)
 				net.Cut("primary", "secondary") // that is when it matters
 				defer net.Heal("primary", "secondary")
-				time.Sleep(time.Second)
+				synctest.Sleep(time.Second)
 				for i, n := range nodes {
 					got := n.View().Alarm
 					if !strings.Contains(got, c.want[i]) || (got == "") != (c.want[i] == "") || got != "" && !strings.Contains(got, settingsRemedy) {

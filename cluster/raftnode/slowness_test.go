@@ -43,31 +43,31 @@ func TestAMachineThatIsTooSlowSaysSo(t *testing.T) {
 			for range 1000 {
 				s.observePause(c.still-time.Millisecond, time.Now())
 				s.observeWrite(c.disk-time.Millisecond, time.Now())
-				time.Sleep(time.Second)
+				synctest.Sleep(time.Second)
 			}
 			says("always just fast enough")
 			for range 9 { // one bad moment
 				s.observePause(c.still, time.Now())
-				time.Sleep(time.Second)
+				synctest.Sleep(time.Second)
 			}
 			says("one occasion")
-			time.Sleep(time.Minute)
+			synctest.Sleep(time.Minute)
 			s.observePause(c.still, time.Now())
 			says("two")
 			s.observeWrite(c.disk, time.Now())
 			says("two, and one of the disk")
-			time.Sleep(time.Minute)
+			synctest.Sleep(time.Minute)
 			s.observePause(3*c.still, time.Now())
 			says("three", "Timing "+c.timing, "paused 3 times for "+c.still.String(), "at worst "+(3*c.still).String(), "CPU")
 			for range 2 {
-				time.Sleep(time.Minute)
+				synctest.Sleep(time.Minute)
 				s.observeWrite(2*c.disk, time.Now())
 			}
 			says("the disk, too", "paused 3 times", "its disk took "+c.disk.String(), "DataDir")
 			if advised := strings.Contains(s.report(time.Now()).Remedy, "relaxed"); advised != (c.timing != "relaxed") {
 				t.Errorf("%s: advises relaxed: %v", c.timing, advised)
 			}
-			time.Sleep(slowWindow)
+			synctest.Sleep(slowWindow)
 			s.logChange(time.Now())
 			says("ten quiet minutes later")
 			if warns, infos := strings.Count(log.String(), "[WARN]"), strings.Count(log.String(), "[INFO]"); warns != 1 || infos != 1 {
@@ -75,7 +75,7 @@ func TestAMachineThatIsTooSlowSaysSo(t *testing.T) {
 			}
 			for n := range 1000 {
 				s.observePause(time.Duration(n)*time.Second, time.Now())
-				time.Sleep(minEpisodeGap)
+				synctest.Sleep(minEpisodeGap)
 			}
 			if len(s.pauses) > maxEpisodes {
 				t.Errorf("%d occasions are kept, want at most %d", len(s.pauses), maxEpisodes)

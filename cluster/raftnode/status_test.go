@@ -33,7 +33,7 @@ func TestANodeNamesItsState(t *testing.T) {
 		is(p, phaseAlone)
 		s = secondary()
 		is(p, phaseLeading)
-		time.Sleep(time.Second) // the secondary notes that it has a leader, and a vote
+		synctest.Sleep(time.Second) // the secondary notes that it has a leader, and a vote
 		p.fail(lead.ErrClosed)
 		is(p, phaseFailed)
 		p.Close() //nolint:errcheck // as its process does then

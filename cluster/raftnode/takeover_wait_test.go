@@ -33,7 +33,7 @@ func TestLeaderThatIsBackWhileItIsAskedDoesNotHoldTheKeeper(t *testing.T) {
 			},
 		})
 		until(t, 10*time.Second, "both vote", func() bool { return p.term.Load() != nil && p.Health().Voters == 2 })
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		if err := p.Close(); err != nil {
 			t.Fatal(err)
 		}
@@ -56,13 +56,13 @@ func TestPairAvailabilityDoesNotTakeOverFromANodeThatAnswers(t *testing.T) {
 		net := pipenet.New()
 		p, s := inMemory(t, net, "primary", two...), inMemory(t, net, "secondary", two...)
 		until(t, 10*time.Second, "both vote", func() bool { return p.term.Load() != nil && p.Health().Voters == 2 })
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		if err := p.raft.inst.Load().raft.Shutdown().Error(); err != nil {
 			t.Fatal(err)
 		}
 		until(t, 10*time.Second, "the leader has fallen silent", func() bool { return !s.hasLeader() })
 		for range 120 {
-			time.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 			if got := s.identity(); got.Epoch.Number != 1 || got.Forced.Pending() {
 				t.Fatalf("it takes over from a node that answers: %+v", got)
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster"
@@ -88,7 +89,7 @@ func TestWitnessThatIsAddedVotesBeforeTheLastNodeIsRestarted(t *testing.T) {
 		c.Stop("secondary") //nolint:errcheck // it comes back
 		c.Start("secondary")
 		c.Eventually(20*time.Second, "the secondary votes again", func() bool { return voters(c, "primary") == 2 && suffrage(c, "secondary") == "voter" })
-		time.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		if got := c.AwaitLeader(time.Second); got != "primary" {
 			t.Fatalf("leader: %s", got)
 		}
@@ -100,7 +101,7 @@ func TestWitnessThatIsAddedVotesBeforeTheLastNodeIsRestarted(t *testing.T) {
 			t.Errorf("the old leader stopped after %v", took)
 		}
 		for range 600 {
-			time.Sleep(100 * time.Millisecond)
+			synctest.Sleep(100 * time.Millisecond)
 			if !c.Node("secondary").View().Leading {
 				t.Fatalf("secondary and witness run, and nobody leads %v after the stop", time.Since(began))
 			}

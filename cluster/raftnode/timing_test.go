@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster"
@@ -37,7 +38,7 @@ func TestRelaxedOutlastsPausesOfAnyNode(t *testing.T) {
 		withTiming(t, shape, "relaxed", takeover, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 			for round := range 20 {
 				for _, m := range shape {
-					time.Sleep(time.Second + time.Duration(round)*37*time.Millisecond)
+					synctest.Sleep(time.Second + time.Duration(round)*37*time.Millisecond)
 					b.Pause(m.NodeID)
 					committed := make(chan error, 1)
 					if round%2 == 0 {
@@ -45,7 +46,7 @@ func TestRelaxedOutlastsPausesOfAnyNode(t *testing.T) {
 					} else {
 						go func() { committed <- set(t.Context(), c.Node("primary"), fmt.Sprint(round)) }()
 					}
-					time.Sleep(800 * time.Millisecond)
+					synctest.Sleep(800 * time.Millisecond)
 					b.Resume(m.NodeID)
 					err := <-committed
 					leader := c.Node("primary")
@@ -64,7 +65,7 @@ func TestRelaxedReplacesALostMachineWithinThreeSeconds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withTiming(t, clustertest.Three, "relaxed", "", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 				for round := range 10 {
-					time.Sleep(5*time.Second + time.Duration(round)*37*time.Millisecond)
+					synctest.Sleep(5*time.Second + time.Duration(round)*37*time.Millisecond)
 					leader := c.AwaitLeader(time.Second)
 					if witnessAhead {
 						b.Net.Cut("primary", "secondary")
@@ -95,7 +96,7 @@ func TestTimingIsChangedNodeByNode(t *testing.T) {
 						restart(t, c, m.NodeID)
 						c.AwaitVoters(len(shape), 20*time.Second)
 						terms := len(c.Leads())
-						time.Sleep(30 * time.Second)
+						synctest.Sleep(30 * time.Second)
 						if got := len(c.Leads()); got != terms {
 							t.Errorf("%d terms began in the half minute after the restart of %s", got-terms, m.NodeID)
 						}
@@ -150,9 +151,9 @@ func TestMixedTimingsNeverGiveTwoLeaders(t *testing.T) {
 					}
 					c.AwaitSameState(10 * time.Second)
 					b.Net.Cut("primary", cutFirst.NodeID)
-					time.Sleep(3 * time.Second)
+					synctest.Sleep(3 * time.Second)
 					c.Isolate("primary")
-					time.Sleep(8 * time.Second) // less than TakeoverAfter, after which availability lets both lead
+					synctest.Sleep(8 * time.Second) // less than TakeoverAfter, after which availability lets both lead
 					c.Heal("primary")
 					c.AwaitSameState(30 * time.Second)
 					mustSet(t, c.Node("secondary"), "after the cut")

@@ -92,7 +92,7 @@ func TestALeaderWithoutAnHeirSaysThatTheOtherOneIsAway(t *testing.T) {
 				if err := nodes["secondary"].Close(); err != nil {
 					t.Fatal(err)
 				}
-				time.Sleep(10 * time.Second)
+				synctest.Sleep(10 * time.Second)
 				term := n.term.Load()
 				if term == nil {
 					t.Fatal("the primary does not lead any more")
@@ -119,8 +119,8 @@ func TestAMemberIsNotToldToJoinBeforeItsPlaceIsCommitted(t *testing.T) {
 		if err := errors.Join(term.inst.raft.Barrier(0).Error(), witness.Close()); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(10 * time.Second)    // else the next one is taken for a clone
-		net.Cut("primary", "secondary") // nothing is committed from here on
+		synctest.Sleep(10 * time.Second) // else the next one is taken for a clone
+		net.Cut("primary", "secondary")  // nothing is committed from here on
 		witness = inMemory(t, net, "witness", members...)
 		term.inst.raft.DemoteVoter("witness", 0, 0)
 		synctest.Wait()

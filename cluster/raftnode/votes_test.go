@@ -60,7 +60,7 @@ func TestVoterThatHasJustStartedVotesForNobodyButANamedHeir(t *testing.T) {
 			{n.cfg.minSilenceBeforeVote(), &raft.RequestPreVoteRequest{}, true},
 			{0, &raft.RequestVoteRequest{}, true},
 		} {
-			time.Sleep(c.after)
+			synctest.Sleep(c.after)
 			if granted, forRaft := asks(c.command); granted || forRaft != c.forRaft {
 				t.Errorf("%T %v after the start: granted %v, left to raft: %v, want %v", c.command, time.Since(i.started), granted, forRaft, c.forRaft)
 			}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster"
@@ -37,7 +38,7 @@ func TestSmallClockStepsAreNoPause(t *testing.T) {
 		before := c.Node("primary").View().Token
 		for range 50 {
 			b.JumpClock("primary", 100*time.Millisecond)
-			time.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 		}
 		if after := c.Node("primary").View().Token; after != before {
 			t.Errorf("the term was dropped: %v, before %v", after, before)
@@ -59,7 +60,7 @@ func TestNodeInMaintenanceNeitherLeadsNorIsHandedTo(t *testing.T) {
 			t.Errorf("transfer to it: got %v", err)
 		}
 		c.Crash("secondary")
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		if c.Node("primary").View().Leading {
 			t.Error("it polls while in maintenance")
 		}
@@ -77,7 +78,7 @@ func TestPairTakeoverEndsTheMaintenanceOfTheSurvivor(t *testing.T) {
 		mustPropose(t, c.Node("primary"), state.SetMaintenance{Node: "secondary", On: true, Sticky: true, At: time.Now()})
 		c.AwaitSameState(time.Second)
 		c.Crash("primary")
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		if err := c.TakeOver(t.Context(), "secondary", "alice", false); err != nil {
 			t.Fatalf("takeover: %v", err)
 		}
@@ -96,7 +97,7 @@ func TestTakeoverIsRefusedWhileALeaderLivesAndOnAWitness(t *testing.T) {
 		}
 		c.Crash("primary")
 		c.Crash("secondary")
-		time.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		if err := c.TakeOver(t.Context(), "witness", "alice", true); err == nil || !strings.Contains(err.Error(), "witness") {
 			t.Errorf("takeover on the witness: got %v", err)
 		}
@@ -108,7 +109,7 @@ func TestTakeoverOfThreeWithTheOthersCutOffYieldsToNobodyAndTheyYield(t *testing
 	three(t, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
 		c.Isolate("secondary")
 		mustSet(t, c.Node("primary"), "majority")
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		c.AllowOverlap(true)
 		if err := c.TakeOver(t.Context(), "secondary", "alice", true); err != nil {
 			t.Fatalf("takeover: %v", err)
@@ -141,7 +142,7 @@ func TestPairThatStillCountsALostWitnessIsThereAgainWithBothNodes(t *testing.T) 
 		leader := c.AwaitLeader(10 * time.Second)
 		follower := map[string]string{"primary": "secondary", "secondary": "primary"}[leader]
 		c.Crash(follower)
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		c.Start(follower)
 		c.AwaitLeader(10 * time.Second)
 		mustSetWithin(t, c.Node(follower), "with both", 10*time.Second)

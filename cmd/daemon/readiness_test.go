@@ -85,11 +85,11 @@ func TestWhatANodeCanDoIsLookedAtOnceInTenSeconds(t *testing.T) {
 		for range 5 {
 			go n.serveRequest(context.Background(), "primary", request) //nolint:errcheck // only that it looks counts
 		}
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		if got := dials.Load(); got != 2 {
 			t.Errorf("five questions at a time led to %d connections, want one to SCOM and one to the LAM", got)
 		}
-		time.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		if a := n.failover.Prober.ProbeReadiness(t.Context()); !strings.Contains(a.Problems(), "cannot reach SCOM") || dials.Load() != 4 {
 			t.Errorf("later: %+v after %d connections, want that it looks again", a, dials.Load())
 		}

@@ -62,10 +62,10 @@ func TestAnyNodeTellsWhatTheLeaderSays(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				ended := make(chan struct{})
 				go func() { defer close(ended); n.pollLeaderReport(ctx) }()
-				time.Sleep(health.ReportInterval + time.Millisecond)
+				synctest.Sleep(health.ReportInterval + time.Millisecond)
 				cancel()
 				<-ended
-				time.Sleep(c.later)
+				synctest.Sleep(c.later)
 				if c.leader != "" {
 					f.lead(c.leader, cluster.CauseReelected)
 				}

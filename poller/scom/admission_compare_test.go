@@ -61,7 +61,7 @@ func TestAStandbyWithItsOwnAccountIsTriedAgainByTheSameRule(t *testing.T) {
 		w.group.SetPassword(spare.User, "another")
 		for range 90 {
 			w.mustPoll()
-			time.Sleep(time.Minute)
+			synctest.Sleep(time.Minute)
 		}
 		if n := w.group.BadLogons(spare.User); n != 6 {
 			t.Errorf("%d refused log-ons, want 6", n)
@@ -69,7 +69,7 @@ func TestAStandbyWithItsOwnAccountIsTriedAgainByTheSameRule(t *testing.T) {
 		w.group.SetPassword(spare.User, spare.Password)
 		w.client.RetryNow(true)
 		w.mustPoll()
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		if s, refused := w.client.Status()[1], w.client.RejectedAccounts(); s.State != StateReachable || len(refused) > 0 {
 			t.Errorf("after the order the standby is %+v; refused: %+v", s, refused)
 		}

@@ -171,7 +171,7 @@ func TestPollSelectsByTimeStateAndID(t *testing.T) {
 			old := w.group.Raise(scomtest.Alert{Name: "old"})
 			closed := w.group.Raise(scomtest.Alert{Name: "closed"})
 			w.group.SetState(closed, scomtest.Closed, "System")
-			time.Sleep(10*time.Minute + 733*time.Millisecond)
+			synctest.Sleep(10*time.Minute + 733*time.Millisecond)
 			fresh := w.group.Raise(scomtest.Alert{Name: "fresh"})
 			id, err := alert.ParseID(closed)
 			if err != nil {

@@ -107,7 +107,7 @@ func TestADisconnectedSessionIsReplacedSoonAfterAFailedLogOn(t *testing.T) {
 		w.consoles[0].SetFaults(scomtest.Faults{Path: "authenticate", Throws: "UnknownServiceException", Count: 1})
 		for range 2 {
 			w.mustFail(alert.FaultTransport)
-			time.Sleep(30 * time.Second)
+			synctest.Sleep(30 * time.Second)
 		}
 		w.mustPoll()
 	})
@@ -123,7 +123,7 @@ func TestADeadSessionIsReplacedSoonAfterALongOutage(t *testing.T) {
 			w.mustPoll()
 			w.consoles[0].SetFaults(scomtest.Faults{Path: "data/alert", Throws: thrown})
 			for range 40 {
-				time.Sleep(30 * time.Second)
+				synctest.Sleep(30 * time.Second)
 				w.mustFail(alert.FaultTransport)
 			}
 			w.consoles[0].Heal()

@@ -172,7 +172,7 @@ func TestCancelledPollIsNobodysFault(t *testing.T) {
 			if _, fault := alert.FaultOf(err); fault || !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("%s: got %v, want ctx's own error", path, err)
 			}
-			time.Sleep(time.Minute) // a log-on under way ends by its own deadline
+			synctest.Sleep(time.Minute) // a log-on under way ends by its own deadline
 			w.consoles[0].Heal()
 		}
 		if s := w.client.Status()[0]; s.State != StateUnknown {
@@ -241,7 +241,7 @@ func TestPollsAndCloseMayMeet(t *testing.T) {
 				}
 			})
 		}
-		time.Sleep(3500 * time.Millisecond)
+		synctest.Sleep(3500 * time.Millisecond)
 		w.client.Close()
 		wg.Wait()
 	})

@@ -76,7 +76,7 @@ func TestAGroupThatIsMadeLaterIsFoundWithinAMinute(t *testing.T) {
 			t.Fatal("an unknown group is no error")
 		}
 		w.group.SetMembers(q.Group, []string{inside})
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		if rows, _, err := w.poll(q); err != nil || len(rows) != 1 {
 			t.Errorf("got %d rows, %v", len(rows), err)
 		}

@@ -52,15 +52,19 @@ func TestARefusedLoginFormPausesAsInNetworkMode(t *testing.T) {
 					} else {
 						w.consoles[0].SetFaults(scomtest.Faults{Path: "authenticate", WrongPassword: true})
 					}
+					var lastPause time.Duration
 					for i, pause := range []time.Duration{20 * time.Second, time.Minute, 10 * time.Minute} {
+						synctest.Sleep(lastPause)
 						w.mustFail(alert.FaultAuth)
 						if f, bad := w.mustFail(alert.FaultAuth), w.group.BadLogons(scomtest.DefaultAccount.User); f.RetryAfter != pause || bad != i+1 {
 							t.Fatalf("a pause of %v after %d bad log-ons, want %v after %d", f.RetryAfter, bad, pause, i+1)
 						}
-						time.Sleep(pause)
+						lastPause = pause
 					}
+					// The repair comes within the pause, because the client logs on by itself when that ends.
 					w.group.SetPassword(scomtest.DefaultAccount.User, "simulated")
 					w.consoles[0].Heal()
+					synctest.Sleep(lastPause)
 					w.mustPoll()
 				})
 			})

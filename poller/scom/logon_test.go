@@ -84,7 +84,7 @@ func TestAnotherAccountIsUsedWhileOneIsLeftAlone(t *testing.T) {
 			if _, _, err := w.poll(alert.Query{}); err != nil {
 				failed++
 			}
-			time.Sleep(30 * time.Second)
+			synctest.Sleep(30 * time.Second)
 		}
 		if got := w.group.BadLogons(`CONTOSO\svc-moogsoft`); got > 3 || failed > 0 {
 			t.Errorf("%d bad log-ons and %d failed polls in 10 minutes", got, failed)
@@ -128,11 +128,11 @@ func TestRefusalsInDoubtDoNotAddUp(t *testing.T) {
 				}
 				if f == between {
 					w.consoles[0].Heal()
-					time.Sleep(time.Hour) // an account may have been left alone
+					synctest.Sleep(time.Hour) // an account may have been left alone
 					w.mustPoll()
 					w.client.consoles[0].group = ""
 				}
-				time.Sleep(time.Minute)
+				synctest.Sleep(time.Minute)
 			}
 		})
 	}
@@ -295,7 +295,7 @@ func TestAnOutageAtTheLogOnIsNoVerdict(t *testing.T) {
 				w.consoles[0].SetFaults(c.fault)
 				for range 10 {
 					w.mustFail(alert.FaultTransport)
-					time.Sleep(2 * time.Second)
+					synctest.Sleep(2 * time.Second)
 				}
 				w.consoles[0].Heal()
 				w.mustPoll()

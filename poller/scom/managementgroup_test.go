@@ -49,10 +49,10 @@ func TestOneRefusalIsNotAManagementGroupWithoutAName(t *testing.T) {
 				if got, err := w.client.ManagementGroup(t.Context()); err == nil {
 					t.Errorf("%+v: got %q without an error", f, got)
 				}
-				time.Sleep(5 * time.Second)
+				synctest.Sleep(5 * time.Second)
 			}
 			w.consoles[0].Heal()
-			time.Sleep(time.Hour) // an account may have been left alone
+			synctest.Sleep(time.Hour) // an account may have been left alone
 			if got, err := w.client.ManagementGroup(t.Context()); err != nil || got != "CONTOSO-MG" {
 				t.Errorf("%+v: got %q, %v", f, got, err)
 			}
@@ -72,7 +72,7 @@ func TestManagementGroupThatIsNeverShown(t *testing.T) {
 				if !strings.Contains(err.Error(), "has not returned its management group's name") {
 					t.Errorf("got %v", err)
 				}
-				time.Sleep(5 * time.Second)
+				synctest.Sleep(5 * time.Second)
 				got, err = w.client.ManagementGroup(t.Context())
 			}
 			if took := time.Since(start); got != "" || err != nil || took < 30*time.Second || took > time.Minute {

@@ -51,7 +51,7 @@ func TestAConsoleThatAnswersAgainIsToldWithinSeconds(t *testing.T) {
 					t.Fatalf("not told within %v", most)
 				}
 				before := w.looks()
-				time.Sleep(50 * time.Second) // a console that is not in use is looked at each 15 s
+				synctest.Sleep(50 * time.Second) // a console that is not in use is looked at each 15 s
 				if n := w.looks() - before; n > 4 {
 					t.Errorf("%d looks afterwards", n)
 				}
@@ -135,7 +135,7 @@ func TestASlowSCOMIsAskedSeldomAndNoCallerMissesItsReturn(t *testing.T) {
 		w.mustPoll()
 		f := w.failAll(scomtest.Faults{Path: "data/alert", Latency: time.Hour})
 		before := w.consoles[0].Counters().Requests["data/alert"]
-		time.Sleep(10 * time.Minute)
+		synctest.Sleep(10 * time.Minute)
 		if n := w.consoles[0].Counters().Requests["data/alert"] - before; n == 0 || n > 21 {
 			t.Errorf("%d queries in ten minutes, want two a minute", n)
 		}
@@ -144,7 +144,7 @@ func TestASlowSCOMIsAskedSeldomAndNoCallerMissesItsReturn(t *testing.T) {
 			_, _, err := w.poll(alert.Query{})
 			hung <- alert.AsFault(err)
 		}()
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		w.consoles[0].Heal()
 		w.mustPoll()
 		if paused, hanging := told(f, time.Second), told(<-hung, time.Second); !paused || !hanging {
@@ -161,9 +161,9 @@ func TestLookingOutKeepsThePausesOfARejectedPassword(t *testing.T) {
 			w.consoles[0].DropSessions()
 			w.failAll(scomtest.Faults{Path: "authenticate", ServiceDown: true})
 			w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
-			time.Sleep(time.Minute)
+			synctest.Sleep(time.Minute)
 			w.consoles[0].Heal()
-			time.Sleep(20 * time.Minute)
+			synctest.Sleep(20 * time.Minute)
 			if n := w.group.BadLogons(scomtest.DefaultAccount.User); n != 4 {
 				t.Errorf("%+v: %d failed logons", options, n)
 			}
@@ -184,7 +184,7 @@ func TestLookingOutEndsWhenAConsoleIsInUseAgain(t *testing.T) {
 		}
 		w.consoles[0].SetFaults(scomtest.Faults{Down: true})
 		again := w.mustFail(alert.FaultTransport)
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		w.consoles[0].Heal()
 		if !told(again, 10*time.Second) {
 			t.Error("after another outage nobody looks out")

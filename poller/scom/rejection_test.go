@@ -57,7 +57,7 @@ func TestRejectedLogOnsAreCountedOverAllConsoles(t *testing.T) {
 					w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
 					w.consoles[0].DropSessions()
 					var got []time.Duration
-					for start := time.Now(); time.Since(start) < time.Hour; time.Sleep(20*time.Second + time.Millisecond) {
+					for start := time.Now(); time.Since(start) < time.Hour; synctest.Sleep(20*time.Second + time.Millisecond) {
 						for range consoles {
 							w.mustFail(alert.FaultAuth)
 						}

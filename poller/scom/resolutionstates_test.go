@@ -109,13 +109,13 @@ func TestANameThatIsNewIsLookedUp(t *testing.T) {
 		w.wantStates(want)
 		states := scomtest.DefaultStateNames()
 		states[236] = "Ticket created"
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		w.group.SetStateNames(states)
 		maps.Copy(want, w.raiseAll(236))
 		w.wantStates(want)
 		states[235], states[236] = "Ticket created", "Ticket wanted" // an administrator has changed his mind
 		w.group.SetStateNames(states)
-		time.Sleep(time.Hour)
+		synctest.Sleep(time.Hour)
 		maps.Copy(want, w.raiseAll(235))
 		w.wantStates(want)
 	})

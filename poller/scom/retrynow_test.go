@@ -45,12 +45,12 @@ func TestAnOrderedTryReturnsToABetterConsole(t *testing.T) {
 			t.Errorf("last tried %v, next %v", s.LastTry, s.NextTry)
 		}
 		w.client.RetryNow(false)
-		time.Sleep(11 * time.Second) // the probe hangs as well
+		synctest.Sleep(11 * time.Second) // the probe hangs as well
 		if w.inUse() != "c2" {
 			t.Fatal("the console is in use again while it hangs")
 		}
 		w.consoles[0].Heal()
-		time.Sleep(time.Millisecond) // the probes that hung have failed
+		synctest.Sleep(time.Millisecond) // the probes that hung have failed
 		w.client.RetryNow(false)
 		synctest.Wait()
 		if _, answer := w.mustPoll(); answer.Console != "c1" {
@@ -67,7 +67,7 @@ func TestOnlyAnUnlockedAccountIsCountedAnew(t *testing.T) {
 		if w.mustFail(alert.FaultAuth); w.badLogons() != 3 {
 			t.Fatalf("%d failed logons without the confirmation, want 3", w.badLogons())
 		}
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		w.client.RetryNow(true)
 		if f := w.mustFail(alert.FaultAuth); w.badLogons() != 4 || f.RetryAfter != 20*time.Second {
 			t.Errorf("%d failed logons and a pause of %v, want 4 and the first pause", w.badLogons(), f.RetryAfter)

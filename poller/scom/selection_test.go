@@ -26,7 +26,7 @@ func TestFirstConsoleHangsWhileTheSecondIsFine(t *testing.T) {
 			if took := time.Since(start); took > 100*time.Millisecond {
 				t.Fatalf("a poll took %v although the second console is fine", took)
 			}
-			time.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 		}
 		if w.inUse() != "c2" {
 			t.Fatal("the hanging console is in use again")
@@ -39,7 +39,7 @@ func TestFirstConsoleHangsWhileTheSecondIsFine(t *testing.T) {
 			if got := w.consoles[0].Counters().Logons; got != logons {
 				t.Fatal("a probe logged on")
 			}
-			time.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 		}
 		if took := time.Since(healed); took < 5*time.Minute || took > 6*time.Minute+time.Second {
 			t.Errorf("c1 is in use again after %v, want 5 to 6 minutes", took)
@@ -57,7 +57,7 @@ func TestReturningToAConsoleThatOnlyPassesProbesGetsRarer(t *testing.T) {
 		w.group.Populate(100, time.Hour)
 		w.consoles[0].SetFaults(scomtest.Faults{CutAfterBytes: 8000, Path: "data/alert"})
 		failed := 0
-		for start := time.Now(); time.Since(start) < 2*time.Hour; time.Sleep(10 * time.Second) {
+		for start := time.Now(); time.Since(start) < 2*time.Hour; synctest.Sleep(10 * time.Second) {
 			if _, _, err := w.poll(alert.Query{}); err != nil {
 				failed++
 			}
@@ -92,7 +92,7 @@ func TestAConsoleIsNotSaidToWorkBeforeItDoes(t *testing.T) {
 					w.client.UseConsole(1 - broken)
 					state := func() ConsoleStatus { return w.client.Status()[broken] }
 					for range 60 * 12 { // an hour
-						time.Sleep(5 * time.Second)
+						synctest.Sleep(5 * time.Second)
 						w.mustPoll()
 						s := state()
 						watched := time.Since(s.LastTry) <= 80*time.Second && time.Since(s.NextTry) <= 15*time.Second // a look may hang
@@ -103,7 +103,7 @@ func TestAConsoleIsNotSaidToWorkBeforeItDoes(t *testing.T) {
 					w.consoles[broken].Heal()
 					healed := time.Now()
 					for state().State == StateFailing {
-						time.Sleep(5 * time.Second)
+						synctest.Sleep(5 * time.Second)
 						w.mustPoll()
 					}
 					if s := state(); fault.Path == "data/alert" && time.Since(healed) > 30*time.Second || time.Since(healed) > 2*time.Minute {
@@ -172,20 +172,20 @@ func TestAConsoleThatHasLostItsSessionIsUsedAgain(t *testing.T) {
 			w.mustFail(alert.FaultTransport)
 		}
 		for range 5 * 60 {
-			time.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 			w.mustPoll()
 		}
 		w.consoles[0].Heal() // the session stays spoilt
 		healed := time.Now()
 		for w.client.Status()[0].State == StateFailing && time.Since(healed) < time.Hour {
-			time.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 			w.mustPoll()
 		}
 		if took := time.Since(healed); took > 2*time.Minute {
 			t.Errorf("it was said to fail for another %v", took)
 		}
 		for w.inUse() != "c1" && time.Since(healed) < time.Hour {
-			time.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 			w.mustPoll()
 		}
 		if took := time.Since(healed); took > 8*time.Minute {
@@ -290,16 +290,16 @@ func TestASpareThatFailedIsProbed(t *testing.T) {
 					}
 				}
 				w.consoles[0].Heal()
-				time.Sleep(6 * time.Minute) // a refused account is left alone
+				synctest.Sleep(6 * time.Minute) // a refused account is left alone
 				w.client.UseConsole(0)
 				w.mustPoll()
 				logons := w.consoles[1].Counters().Logons
-				time.Sleep(90 * time.Second)
+				synctest.Sleep(90 * time.Second)
 				if got := w.client.Status()[1].State; got != StateFailing {
 					t.Errorf("while it fails its state is %s", got)
 				}
 				w.consoles[1].Heal()
-				time.Sleep(2 * time.Minute)
+				synctest.Sleep(2 * time.Minute)
 				s := w.client.Status()[1]
 				if s.State != c.want || s.InUse {
 					t.Errorf("got state %s, in use %v; want %s: %s", s.State, s.InUse, c.want, s.BriefError)

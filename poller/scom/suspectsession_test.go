@@ -43,7 +43,7 @@ func TestASessionInDoubtIsRenewed(t *testing.T) {
 					if _, _, err := w.poll(alert.Query{}); err == nil {
 						t.Fatal("no error")
 					}
-					time.Sleep(time.Second)
+					synctest.Sleep(time.Second)
 				}
 				if n := w.consoles[0].Counters().Logons; n != 11 {
 					t.Errorf("%d log-ons in ten minutes, want the first, and one each minute", n)
@@ -87,7 +87,7 @@ func TestRenewingASessionNeverLocksTheAccount(t *testing.T) {
 			last.BreakSessions(500, "Unbekannter Fehler.")
 			for range 30 * 60 / 5 {
 				w.poll(alert.Query{}) //nolint:errcheck // all fail, or another console answers
-				time.Sleep(5 * time.Second)
+				synctest.Sleep(5 * time.Second)
 			}
 			if n := last.Counters().Requests["authenticate"]; n > 5 {
 				t.Errorf("console %d of %d: %d log-ons in half an hour", len(w.consoles), len(w.consoles), n)
@@ -109,7 +109,7 @@ func TestABalancerWithABrokenServerCostsItsShareOnly(t *testing.T) {
 				if _, _, err := w.poll(alert.Query{}); err == nil {
 					good++
 				}
-				time.Sleep(pace)
+				synctest.Sleep(pace)
 			}
 			// Looks at the log-on page are among the requests, so that more than a third of the polls may meet the broken server.
 			if n := w.consoles[0].Counters().Logons; good < 30 || n != 1 {

@@ -71,7 +71,7 @@ func TestLocalTimesShowWhenSummerTimeBegins(t *testing.T) {
 		if got := w.client.Status()[0].Features.TimeCheck; got != timesTested {
 			t.Errorf("in winter: %s", got)
 		}
-		time.Sleep(25*time.Hour + 30*time.Minute) // summer time is half an hour old
+		synctest.Sleep(25*time.Hour + 30*time.Minute) // summer time is half an hour old
 		w.mustPoll()
 		w.group.Raise(scomtest.Alert{Name: "summer"})
 		w.mustPoll() // its time is in the future, which has the test repeated

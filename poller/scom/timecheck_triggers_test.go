@@ -32,16 +32,16 @@ func TestBlindPollsHaveTheConsoleTestedAgain(t *testing.T) {
 		for _, forms := range []string{"", "iso"} {
 			synctest.Test(t, func(t *testing.T) {
 				sleepUntil(t, "2000-03-26")
-				time.Sleep(50 * time.Minute)
+				synctest.Sleep(50 * time.Minute)
 				w := newWorld(t, scomtest.Options{ISOZone: london, DateForms: forms}, single, nil)
 				w.wantRow(w.group.Raise(scomtest.Alert{Name: "winter"}))
-				time.Sleep(30 * time.Minute)
+				synctest.Sleep(30 * time.Minute)
 				if forms == "iso" { // in the hour that the clocks skip, a shifted alert looks like an odd one
-					time.Sleep(time.Hour)
+					synctest.Sleep(time.Hour)
 				}
 				w.mustPoll()
 				id := w.group.Raise(scomtest.Alert{Name: "summer"})
-				time.Sleep(time.Minute)
+				synctest.Sleep(time.Minute)
 				if rows, _, err := w.poll(since(10 * time.Minute)); err != nil || len(rows) > 0 {
 					t.Fatalf("the poll is not blind: %d rows, %v", len(rows), err)
 				}
@@ -50,9 +50,9 @@ func TestBlindPollsHaveTheConsoleTestedAgain(t *testing.T) {
 				case "reconcile":
 					before = alert.Query{Open: true}
 				case "quiet":
-					time.Sleep(noAlertsInterval)
+					synctest.Sleep(noAlertsInterval)
 				case "hour":
-					time.Sleep(time.Hour)
+					synctest.Sleep(time.Hour)
 				}
 				if trigger != "hour" {
 					if _, _, err := w.poll(before); err != nil {
@@ -87,11 +87,11 @@ func TestARowFarOutsideTheRangeIsNoChangeAndStartsTheTest(t *testing.T) {
 		sleepUntil(t, "2000-03-26")
 		w := newWorld(t, scomtest.Options{SpaceZone: london, DateForms: "space"}, single, nil)
 		w.group.Raise(scomtest.Alert{Name: "winter"})
-		time.Sleep(2 * time.Hour)
+		synctest.Sleep(2 * time.Hour)
 		w.mustPoll() // the test passes on that alert
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		w.group.SetState(w.group.Raise(scomtest.Alert{Name: "summer"}), scomtest.Closed, "x")
-		time.Sleep(3 * time.Minute)
+		synctest.Sleep(3 * time.Minute)
 		rows, _, err := w.poll(since(90 * time.Second))
 		if f, _ := alert.FaultOf(err); len(rows) > 0 || f == nil || f.Cause != alert.CauseQueryDatesLocal {
 			t.Errorf("got %d rows and %v", len(rows), err)
@@ -111,7 +111,7 @@ func TestARepeatedTestWithoutAVerdictChangesNothing(t *testing.T) {
 		}
 		w.consoles[0].SetFaults(scomtest.Faults{Path: "data/alert", Hang: true, Count: 1})
 		w.wantRow(late)
-		time.Sleep(noAlertsInterval)
+		synctest.Sleep(noAlertsInterval)
 		w.mustPoll()
 		if got := w.client.Status()[0]; got.State != StateOK || !got.LastFailed.IsZero() || got.Features.TimeCheck != timesTested {
 			t.Errorf("status: %+v", got)
@@ -147,7 +147,7 @@ func TestTimesForDisplayAreReplacedByThePlainColumns(t *testing.T) {
 					t.Errorf("%+v: modified %v, added %v", shape, a.LastModified, a.TimeAdded)
 				}
 				w.group.SetState(id, scomtest.Closed, "x")
-				time.Sleep(25 * time.Hour) // the next test finds no alert, and must keep the columns
+				synctest.Sleep(25 * time.Hour) // the next test finds no alert, and must keep the columns
 				w.mustPoll()
 				w.wantRow(w.group.Raise(scomtest.Alert{Name: "b"}))
 			})
@@ -170,7 +170,7 @@ func TestTheConsoleIsTestedOnAnOldClosedAlert(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, scomtest.Options{}, single, nil)
 		w.group.SetState(w.group.Raise(scomtest.Alert{Name: "a"}), scomtest.Closed, "x")
-		time.Sleep(48 * time.Hour)
+		synctest.Sleep(48 * time.Hour)
 		if rows, _ := w.mustPoll(); len(rows) != 1 {
 			t.Errorf("%d rows", len(rows))
 		}
@@ -183,7 +183,7 @@ func TestAConsoleThatMatchesNoDateIsRefusedAtItsFirstAlert(t *testing.T) {
 		w := newWorld(t, scomtest.Options{DateForms: "none", UnknownDatesMatchNothing: true}, single, nil)
 		w.mustPoll()
 		w.group.SetState(w.group.Raise(scomtest.Alert{Name: "a"}), scomtest.Closed, "x")
-		time.Sleep(timeCheckRetryInterval)
+		synctest.Sleep(timeCheckRetryInterval)
 		if _, _, err := w.poll(since(time.Hour)); alert.AsFault(err).Cause != alert.CauseNoDateFormat {
 			t.Errorf("got %v", err)
 		}

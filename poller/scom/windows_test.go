@@ -49,7 +49,7 @@ func TestWindowsAuthentication(t *testing.T) {
 					}
 					wg.Wait()
 					w.consoles[0].DropSessions()
-					time.Sleep(3 * time.Minute) // idle connections end
+					synctest.Sleep(3 * time.Minute) // idle connections end
 				}
 				n := w.consoles[0].Counters()
 				if n.Logons != 4 || n.BadLogons != 0 {
@@ -125,13 +125,13 @@ func TestWrongPasswordOnTheConnectionCostsOneBadLogOn(t *testing.T) {
 					for i := range w.consoles {
 						w.client.Ping(t.Context(), i)
 					}
-					time.Sleep(6 * time.Second)
+					synctest.Sleep(6 * time.Second)
 				}
 				if got := bad(); got != 1 {
 					t.Fatalf("%d bad log-ons within 20 seconds, want 1", got)
 				}
 				w.group.SetPassword(`CONTOSO\svc-moogsoft`, "simulated")
-				time.Sleep(2 * time.Second)
+				synctest.Sleep(2 * time.Second)
 				w.mustPoll()
 				if strings.Contains(w.log.String(), "simulated") {
 					t.Errorf("the log shows the password:\n%s", w.log)
@@ -151,7 +151,7 @@ func TestConnectionOfARefusedLogOnIsNotUsedAgain(t *testing.T) {
 				w.group.SetPassword(`CONTOSO\svc-moogsoft`, "changed")
 				w.mustFail(alert.FaultAuth)
 				w.group.SetPassword(`CONTOSO\svc-moogsoft`, "simulated")
-				time.Sleep(20 * time.Second) // no idle connection has ended by then
+				synctest.Sleep(20 * time.Second) // no idle connection has ended by then
 				w.mustPoll()
 			})
 		})
@@ -265,13 +265,13 @@ func TestAWrongPasswordIsPausedWhereTheModeIsToldToAnybody(t *testing.T) {
 		w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
 		for range 40 {
 			w.mustFail(alert.FaultAuth)
-			time.Sleep(time.Minute)
+			synctest.Sleep(time.Minute)
 		}
 		if got := w.group.BadLogons(scomtest.DefaultAccount.User); got != 4 {
 			t.Errorf("%d bad log-ons in 40 minutes, want 4", got)
 		}
 		w.group.SetPassword(scomtest.DefaultAccount.User, scomtest.DefaultAccount.Password)
-		time.Sleep(10 * time.Minute)
+		synctest.Sleep(10 * time.Minute)
 		w.mustPoll()
 	})
 }
@@ -283,7 +283,7 @@ func TestTheSessionIsReplacedAfterARefusedHandshake(t *testing.T) {
 		w.consoles[0].SetFaults(scomtest.Faults{WrongPassword: true})
 		w.mustFail(alert.FaultAuth)
 		w.consoles[0].Heal()
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		w.mustPoll()
 		if n := w.consoles[0].Counters(); n.Logons != 2 || n.BadLogons != 1 {
 			t.Errorf("%d sessions and %d bad log-ons, want 2 and 1", n.Logons, n.BadLogons)

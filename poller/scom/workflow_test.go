@@ -200,7 +200,7 @@ func TestOneHangingLookUpDoesNotHoldUpTheOthers(t *testing.T) {
 			w.consoles[0].SetFaults(scomtest.Faults{Hang: true, Path: map[string]string{"alert": refs[0].ID.String(), "rule": rule.ID()}[what]})
 			result := make(chan error)
 			go func() { result <- w.lookUp(refs) }()
-			time.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 			w.mustKnow(refs[1:])
 			if <-result == nil {
 				t.Error("got no error")
@@ -226,13 +226,13 @@ func TestAnExpiredRuleServesUntilItIsRenewed(t *testing.T) {
 		rule.Target, rule.Articles = "Volume", nil
 		want.TargetClass, want.Knowledge = "Volume", ""
 		w.group.SetRule(rule)
-		time.Sleep(2 * ruleMaxAge)
+		synctest.Sleep(2 * ruleMaxAge)
 		w.consoles[0].SetFaults(scomtest.Faults{Hang: true, Path: scomtest.LookUpsPath})
 		start := time.Now()
 		if w.mustLookUp(refs); time.Since(start) >= time.Second {
 			t.Error("the look-up waited for the renewal")
 		}
-		time.Sleep(2 * ruleRetryDelay)
+		synctest.Sleep(2 * ruleRetryDelay)
 		w.mustKnow(refs)
 		w.consoles[0].Heal()
 		w.want[refs[0].ID] = want

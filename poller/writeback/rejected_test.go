@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -309,7 +310,7 @@ func TestTheSameStateByTheSameAccountLaterIsNoEcho(t *testing.T) {
 			}
 		}
 		check("while the write is under way", true, func(*alert.Alert, *alert.Version) {})
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		e.finish(id(1), now)
 		check("within the write", true, func(*alert.Alert, *alert.Version) {})
 		check("with the fields that a pipeline adds", true, func(a *alert.Alert, _ *alert.Version) {

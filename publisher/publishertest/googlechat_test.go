@@ -58,7 +58,7 @@ func TestGoogleChatThreadsOnlyWithTheReplyOption(t *testing.T) {
 		for _, option := range []string{publishertest.GoogleChatReplies, "", "", publishertest.GoogleChatReplies} {
 			wantAnswer(t, postJSON(space, publishertest.GoogleChatPath+option, "", body), http.StatusOK, "")
 			wantAnswer(t, postJSON(space, publishertest.GoogleChatPath+option, "", body), http.StatusTooManyRequests, "RESOURCE_EXHAUSTED")
-			time.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 		}
 
 		var threads []int

@@ -22,7 +22,7 @@ func TestGroomingKeepsOnlyOpenAndRecentIncidents(t *testing.T) {
 		trigger("open")
 		trigger("recent")
 		p.Resolve("old", "Ann")
-		time.Sleep(2 * time.Hour)
+		synctest.Sleep(2 * time.Hour)
 		p.Resolve("recent", "Ann")
 		p.Groom(time.Now().Add(-time.Hour))
 		trigger("new")

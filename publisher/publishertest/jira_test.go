@@ -64,12 +64,12 @@ func TestJiraOnlyCountsARepeatedCreate(t *testing.T) {
 		wantAnswer(t, createInJira(jira, alias, "P3"), http.StatusAccepted, "requestId")
 		createInJira(jira, alias, "P1")
 		wantJiraAlerts(t, jira.Alerts())
-		time.Sleep(publishertest.JiraDelay)
+		synctest.Sleep(publishertest.JiraDelay)
 		wantJiraAlerts(t, jira.OpenAlerts(), alias+" P3 x2")
 
 		wantAnswer(t, closeInJira(jira, alias), http.StatusAccepted, "requestId")
 		createInJira(jira, alias, "P1")
-		time.Sleep(publishertest.JiraDelay)
+		synctest.Sleep(publishertest.JiraDelay)
 		wantJiraAlerts(t, jira.Alerts(), alias+" P3 x2", alias+" P1 x1")
 		wantJiraAlerts(t, jira.OpenAlerts(), alias+" P1 x1")
 	})
@@ -79,7 +79,7 @@ func TestJiraLetsPeopleAcknowledgeAndClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		jira := publishertest.NewJira()
 		postToJira(jira, "", `{"message":"<b>Disk</b> full","alias":"a"}`)
-		time.Sleep(publishertest.JiraDelay)
+		synctest.Sleep(publishertest.JiraDelay)
 		jira.Acknowledge("a", "Ada")
 		wantJiraAlerts(t, jira.OpenAlerts(), "a P3 x1")
 
@@ -100,10 +100,10 @@ func TestJiraFailsAfterItHasAccepted(t *testing.T) {
 		jira.Configure(publishertest.JiraSetup{CreateLag: time.Second})
 		createInJira(jira, "overtaken", "P1")
 		closeInJira(jira, "overtaken")
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		jira.Configure(publishertest.JiraSetup{Disabled: true})
 		wantAnswer(t, createInJira(jira, "lost", "P1"), http.StatusAccepted, "")
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 
 		wantJiraAlerts(t, jira.OpenAlerts(), "without-type P1 x1", "overtaken P1 x1")
 		want := []publishertest.JiraFailure{
@@ -159,17 +159,17 @@ func TestJiraHasAQuotaAndTheSharedFaults(t *testing.T) {
 			createInJira(jira, "a", "P1")
 		}
 		wantAnswer(t, closeInJira(jira, "a"), http.StatusTooManyRequests, "message")
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		jira.SetFaults(publishertest.Faults{Status: http.StatusServiceUnavailable})
 		wantAnswer(t, closeInJira(jira, "a"), http.StatusServiceUnavailable, "")
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		wantJiraAlerts(t, jira.OpenAlerts(), "a P1 x120")
 
 		target := &url.URL{Path: publishertest.JiraPath + "/a/close", RawQuery: "identifierType=alias"}
 		if err := jira.Take(target, []byte("{}")); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(publishertest.JiraDelay)
+		synctest.Sleep(publishertest.JiraDelay)
 		wantJiraAlerts(t, jira.OpenAlerts())
 	})
 }

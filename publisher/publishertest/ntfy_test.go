@@ -56,12 +56,12 @@ func TestNtfyLimitsBurstsAndDays(t *testing.T) {
 			wantAnswer(t, postJSON(server, "/", "", body), http.StatusOK, "")
 		}
 		wantAnswer(t, postJSON(server, "/", "", body), http.StatusTooManyRequests, "42901")
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		wantAnswer(t, postJSON(server, "/", "", body), http.StatusOK, "")
 		wantAnswer(t, postJSON(server, "/", "", body), http.StatusTooManyRequests, "42901")
-		time.Sleep(time.Hour)
+		synctest.Sleep(time.Hour)
 		wantAnswer(t, postJSON(server, "/", "", body), http.StatusTooManyRequests, "42908")
-		time.Sleep(23 * time.Hour)
+		synctest.Sleep(23 * time.Hour)
 		wantAnswer(t, postJSON(server, "/", "", body), http.StatusOK, "")
 	})
 }

@@ -34,7 +34,7 @@ func TestPagerDutySortsIncidents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := pagerWith(publishertest.PagerSetup{}, "a", "b", "c")
 		for _, key := range []string{"b", "c", "a"} {
-			time.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 			p.Resolve(key, "Ada")
 		}
 		for order, want := range map[string]string{
@@ -50,7 +50,7 @@ func TestPagerDutySortsIncidents(t *testing.T) {
 		}
 		wantStatus(t, p, "/incidents/Q0000000000001/alerts?statuses[]=acknowledged", http.StatusBadRequest)
 		wantStatus(t, p, "/incidents/Q0000000000009/log_entries", http.StatusNotFound)
-		time.Sleep(32 * 24 * time.Hour)
+		synctest.Sleep(32 * 24 * time.Hour)
 		wantList(t, p, "/incidents?incident_key=a", "incident_number", "")
 		wantList(t, p, "/incidents?incident_key=a&date_range=all", "incident_number", "1")
 	})
@@ -89,11 +89,11 @@ func TestPagerDutyTriggersAgainAndResolvesByTimers(t *testing.T) {
 		p := pagerWith(publishertest.PagerSetup{AckTimeout: 30 * time.Minute, ResolveAfter: 4 * time.Hour, OldestFirst: true}, "a", "b")
 		p.ResolveByTool("b")
 		p.Acknowledge("a", "Ada")
-		time.Sleep(10 * time.Minute)
+		synctest.Sleep(10 * time.Minute)
 		p.Reassign("a", "Ada")
 		wantList(t, p, "/incidents", "status last_status_change_by/type", "triggered user_reference; resolved service_reference")
 		p.Acknowledge("a", "Bob")
-		time.Sleep(5 * time.Hour)
+		synctest.Sleep(5 * time.Hour)
 		wantList(t, p, firstLog+"&since=2000-01-01T00:10:00Z", "type channel/type created_at", "assign_log_entry website 2000-01-01T00:10:00Z; "+
 			"acknowledge_log_entry website 2000-01-01T00:10:00Z; unacknowledge_log_entry timeout 2000-01-01T00:40:00Z; resolve_log_entry timeout 2000-01-01T04:00:00Z")
 		wantList(t, p, firstLog+"&until=2000-01-01T00:10:00Z&offset=1", "type", "acknowledge_log_entry")
@@ -107,13 +107,13 @@ func TestPagerDutyLimitsEachKeyForAMinute(t *testing.T) {
 		for range 960 {
 			wantStatus(t, p, "/incidents", http.StatusOK)
 		}
-		time.Sleep(40 * time.Second)
+		synctest.Sleep(40 * time.Second)
 		h := wantStatus(t, p, "/incidents", http.StatusTooManyRequests)
 		if got := h.Get("Ratelimit-Limit") + " " + h.Get("Ratelimit-Remaining") + " " + h.Get("Ratelimit-Reset"); got != "960 0 20" {
 			t.Errorf("got the limit, rest and reset %s, want 960 0 20", got)
 		}
 		wantStatus(t, withKey(p, "second"), "/incidents", http.StatusOK)
-		time.Sleep(20 * time.Second)
+		synctest.Sleep(20 * time.Second)
 		wantStatus(t, p, "/incidents", http.StatusOK)
 		if p.RateLimitedReads() != 1 || p.BusiestMinute() != 961 {
 			t.Errorf("got %d limited and %d in a minute, want 1 and 961", p.RateLimitedReads(), p.BusiestMinute())
@@ -143,7 +143,7 @@ func TestServiceNowKeepsWhoResolvedAnIncident(t *testing.T) {
 		s.ResolveIncident("edited", "ada")
 		s.ResolveIncident("noted", "ada")
 		sendToInstance(s, "cleared", "0")
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		s.EditIncident("edited", "bob")
 		target := alertsWhere("") + ",incident.resolved_at,incident.resolved_by.user_name"
 		const fields = "incident.sys_updated_by incident.resolved_by.user_name incident.resolved_at"

@@ -104,10 +104,10 @@ func TestPagerDutyIsLateByItsOwnClock(t *testing.T) {
 		p.SetConditions(publishertest.VendorConditions{EventDelay: time.Minute, ClockAhead: time.Hour})
 		sendToPager(p, "trigger", "a")
 		wantList(t, p, "/incidents", "status", "")
-		time.Sleep(90 * time.Second)
+		synctest.Sleep(90 * time.Second)
 		wantList(t, p, "/incidents", "status", "triggered")
 		wantList(t, p, overview, "created_at", "")
-		time.Sleep(30 * time.Second)
+		synctest.Sleep(30 * time.Second)
 		wantList(t, p, overview, "created_at", "2000-01-01T01:01:00Z")
 		wantList(t, p, overview+"&since=2000-01-01T01:01:01Z", "created_at", "")
 		if got := wantStatus(t, p, overview, http.StatusOK).Get("Date"); !strings.Contains(got, "01:02:00") {
@@ -159,7 +159,7 @@ func TestServiceNowNamesAPersonOnlyForADirectClose(t *testing.T) {
 		s.ResolveIncident("incident", "bob")
 		s.Group("secondary", "clear")
 		sendToInstance(s, "clear", "0")
-		time.Sleep(time.Hour)
+		synctest.Sleep(time.Hour)
 		wantList(t, s, alertsWhere("state=Open"), "message_key", "idle")
 		s.CloseIdle(time.Hour)
 		wantList(t, s, alertsWhere("state=Closed"), "acknowledged sys_updated_by incident.sys_updated_by",
@@ -180,7 +180,7 @@ func TestServiceNowReopensAsItIsSetUp(t *testing.T) {
 			s.OpenIncident("a", "ada")
 			s.CloseAlert("a", "ada")
 			sendToInstance(s, "a", "2")
-			time.Sleep(time.Minute)
+			synctest.Sleep(time.Minute)
 			wantList(t, s, alertsWhere(""), "state acknowledged incident.number", want)
 		})
 	}
@@ -189,7 +189,7 @@ func TestServiceNowReopensAsItIsSetUp(t *testing.T) {
 func TestServiceNowDropsInvalidConditionsAndHidesRowsAfterTheLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := instanceWith("a1", "a2", "b")
-		time.Sleep(time.Hour)
+		synctest.Sleep(time.Hour)
 		s.Acknowledge("b", "ada")
 		for query, want := range map[string]string{
 			"message_keySTARTSWITHa^status=Closed":   "a1; a2",

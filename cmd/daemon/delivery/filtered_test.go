@@ -3,7 +3,6 @@ package delivery
 import (
 	"testing"
 	"testing/synctest"
-	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
@@ -42,7 +41,7 @@ func TestTheNewestAlertsHeldBackAreNamed(t *testing.T) {
 			one(byte(10+i), alert.Warning)
 		}
 		first := filtered.list()[0].Name
-		time.Sleep(recentFilteredInterval)
+		synctest.Sleep(recentFilteredInterval)
 		one(250, alert.Warning)
 		if got := filtered.list(); len(got) != maxRecentFiltered || got[0].Name == first || got[1].Name != first {
 			t.Errorf("after a storm: got %+v", got)

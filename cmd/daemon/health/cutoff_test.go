@@ -41,7 +41,7 @@ func TestOnlyALastingFaultCutsANodeOff(t *testing.T) {
 						if _, is := m.CheckCutOff(view); is {
 							got++
 						}
-						time.Sleep(time.Second)
+						synctest.Sleep(time.Second)
 					}
 				}
 				if got != c.want {

@@ -74,7 +74,7 @@ func TestWhatWasKeptBackOnceIsToldAsItWas(t *testing.T) {
 		j := open(t, Config{}, &out)
 		for i := range maxWrites + 1 {
 			j.Logger().Named("etcd").Info("an endpoint can be used again", "endpoint", i)
-			time.Sleep(2 * time.Second)
+			synctest.Sleep(2 * time.Second)
 		}
 		out.Reset()
 		synctest.Sleep(minCountDelay)
@@ -92,9 +92,9 @@ func TestAStutterIsOneLine(t *testing.T) {
 		for range 2 {
 			for range 4 {
 				j.Logger().Error("writing back what this node has", "revision", 7)
-				time.Sleep(10 * time.Millisecond)
+				synctest.Sleep(10 * time.Millisecond)
 			}
-			time.Sleep(5 * time.Second)
+			synctest.Sleep(5 * time.Second)
 		}
 		if n := strings.Count(out.String(), "\n"); n != 2 {
 			t.Errorf("two tries make %d lines, want 2:\n%s", n, out.String())
@@ -116,7 +116,7 @@ func TestWhatIsSaidAgainAndAgainIsCounted(t *testing.T) {
 		lines := func() int { n := strings.Count(out.String(), "\n"); out.Reset(); return n }
 		for i := range 3600 {
 			log.Warn("console failed", "console", "scom1", "error", fmt.Sprintf("HTTP 50%d after %d ms", i%4, i))
-			time.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 		}
 		synctest.Sleep(2 * minCountDelay)
 		told := out.String()

@@ -116,7 +116,7 @@ func TestWhereADialLeads(t *testing.T) {
 						t.Errorf("dial %d: got %s after %v, want %s after %v", i, got, time.Since(start), d.want, d.after)
 					}
 					cancel()
-					time.Sleep(2 * slow)
+					synctest.Sleep(2 * slow)
 				}
 			})
 		})

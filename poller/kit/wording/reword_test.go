@@ -170,7 +170,7 @@ func walk(t *testing.T) (transcript string) {
 		for _, s := range steps {
 			out.Reset()
 			var verdict v1.Verdict
-			for began := time.Now(); time.Since(began) < 10*time.Minute; time.Sleep(time.Second) { // simulated time
+			for began := time.Now(); time.Since(began) < 10*time.Minute; synctest.Sleep(time.Second) { // simulated time
 				in := snapshot()
 				s.set(&in, began)
 				verdict = monitor.Status(in).Verdict

@@ -45,7 +45,7 @@ func TestADroppedEntryEndsCompleteness(t *testing.T) {
 		defer synctest.Wait()
 		defer cancel()
 		go r.Run(ctx)
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		if got := r.Flush(ctx); !got.Equal(opened) {
 			t.Errorf("complete since %v, want %v", got, opened)
 		}

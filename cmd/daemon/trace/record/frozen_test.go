@@ -23,7 +23,7 @@ var keepRecord = flag.String("keep-record", "", "write testdata/frozen/`VERSION`
 func TestRecordsOfEveryReleaseOpenWhole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // its clock always starts at the same time, so the entries never expire
 		start := time.Now()
-		time.Sleep(time.Hour)
+		synctest.Sleep(time.Hour)
 		if *keepRecord != "" {
 			freezeRecord(t, filepath.Join("testdata", "frozen", *keepRecord+".zip"), withObjectsAndReminders(frozenEntries(start)))
 		}
