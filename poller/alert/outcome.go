@@ -39,7 +39,7 @@ const (
 	// OutcomeNotNew: people are not notified, because the alert dates from before the destination's
 	// first start, or is resolved.
 	OutcomeNotNew
-	OutcomeNeverOpened  // the alert ended before it was sent to a pager
+	OutcomeNeverOpened  // the alert ended before it was sent to people
 	OutcomeAcknowledged // the alert was Acknowledged before it was sent to a pager
 	// OutcomeMuted: a mute covers the alert. Change.Detail is the ID of the mute, which ends
 	// Change.Delay after the change.

@@ -9,8 +9,7 @@ import (
 // value describes Moogsoft.
 type LifeCycle struct {
 	Audience Audience
-	// Ends has no effect at a Chat, where people always read the end of an alert.
-	Ends Ends
+	Ends     Ends
 	// MinEndState is the lowest resolution state that ends an alert at the destination. Zero means
 	// Resolved at a Pager, and Closed elsewhere.
 	MinEndState uint8
@@ -38,9 +37,10 @@ type Ends uint8
 
 // The values of Ends.
 const (
-	EndsByKey   Ends = iota // the receiver finds the alert by its key, so nobody notices a needless end
-	EndsShown               // people read each end as a message
-	EndsNotSent             // the receiver can only create alerts; an end is committed as sent, but not posted
+	EndsByKey     Ends = iota // the receiver finds the alert by its key, so nobody notices a needless end
+	EndsShown                 // people read each end as a message
+	EndsExplained             // like EndsShown, but the message says so if people have not seen the alert open
+	EndsNotSent               // the receiver can only create alerts; an end is committed as sent, but not posted
 )
 
 // IsPager reports whether the destination wakes people. An alert that has already ended is never
@@ -54,11 +54,11 @@ func (l LifeCycle) IsChat() bool { return l.Audience == Chat }
 func (l LifeCycle) InterruptsPeople() bool { return l.Audience != Programs }
 
 // PeopleReadEnds reports whether people read every end, even of an alert that they never saw open.
-func (l LifeCycle) PeopleReadEnds() bool { return l.IsChat() || l.Ends == EndsShown }
+func (l LifeCycle) PeopleReadEnds() bool { return l.Ends == EndsShown || l.Ends == EndsExplained }
 
 // GetsPrecautions reports whether an end is sent just in case the destination has the alert. That
 // is useful and harmless only if the receiver finds the alert by its key.
-func (l LifeCycle) GetsPrecautions() bool { return !l.IsChat() && l.Ends == EndsByKey }
+func (l LifeCycle) GetsPrecautions() bool { return l.Ends == EndsByKey }
 
 // WithdrawsWaiting reports whether an event is removed from the queue if its alert ends or stops
 // being selected before the post. The event would wake somebody needlessly, or create an alert

@@ -46,7 +46,7 @@ func TestWhatAnUndecidedFilterDoesOnceTheWaitIsOver(t *testing.T) {
 		"found by a rewind":               {LifeCycle{}, rewound, 2 * time.Minute, 0, AwaitLookup},
 		"a precaution for a pager":        {LifeCycle{Audience: Pager}, restarted, time.Hour, alert.StateClosed, Send},
 		"a precaution for tickets":        {LifeCycle{Audience: Tickets}, restarted, time.Hour, alert.StateClosed, Send},
-		"one for a chat with all changes": {LifeCycle{Audience: Chat}, restarted, time.Hour, alert.StateClosed, AwaitLookup},
+		"one for a chat with all changes": {LifeCycle{Audience: Chat, Ends: EndsExplained}, restarted, time.Hour, alert.StateClosed, AwaitLookup},
 	} {
 		p := Policy{
 			LifeCycle:    c.life,

@@ -12,7 +12,7 @@ import (
 // The life cycles of the types pagerduty and slack.
 var (
 	pager = decide.LifeCycle{Audience: decide.Pager, NoTestEvents: true}
-	chat  = decide.LifeCycle{Audience: decide.Chat, NoTestEvents: true}
+	chat  = decide.LifeCycle{Audience: decide.Chat, Ends: decide.EndsExplained, NoTestEvents: true}
 )
 
 // states are those of the events that the LAM has taken of an alert.

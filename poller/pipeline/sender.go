@@ -334,7 +334,7 @@ func (s *sender) addRecordOnly(versions []ledger.Last) {
 // the events that are still pending, in order, in a slice that shares no memory with events.
 func (s *sender) post(ctx context.Context, events []alert.Event) (pending []alert.Event, delivery alert.Delivery) {
 	s.outage.lastPostAt = time.Now()
-	if len(events) == 1 && s.pipeline.dropIfWithdrawn(&events[0], s.inFlight) {
+	if len(events) == 1 && s.dropIfNeedless(&events[0]) {
 		s.retryQueue.OnPosted(delivery, 0, s.outage.lastPostAt)
 		return nil, delivery
 	}

@@ -2,8 +2,10 @@ package pipeline
 
 import (
 	"context"
+	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 	"scomconnector/poller/ledger"
 )
 
@@ -62,6 +64,39 @@ func (s *sender) commitMarks(ctx context.Context, marks []ledger.Last) error {
 		return nil
 	}
 	return s.commit(ctx, Commit{Handled: marks})
+}
+
+// dropIfNeedless reports whether an event needs no post. Either it is withdrawn, or people would read
+// it as the end of an alert that never reached them.
+//
+// The reader queues such an end, because the delivered map has the attempt to post the alert. Only
+// the sender knows that every attempt has certainly failed.
+func (s *sender) dropIfNeedless(e *alert.Event) bool {
+	policy := &s.pipeline.policy
+	isWithdrawn := s.pipeline.dropIfWithdrawn(e, s.inFlight)
+	if policy.Ends != decide.EndsShown {
+		return isWithdrawn
+	}
+
+	entry, _ := s.inFlight.get(e.ID)
+	if isWithdrawn {
+		neverArrived := e.NewToDestination && !s.pipeline.isOpen(e.ID)
+		if neverArrived && entry.count == 1 && policy.IsEndState(entry.newest.State) {
+			s.inFlight.setUnsentEnd(entry.newest)
+		}
+		return true
+	}
+	if entry.requested || entry.unsentEnd == nil || *entry.unsentEnd != e.Version {
+		return false
+	}
+	s.uncommitted.recordOnly = append(s.uncommitted.recordOnly, s.delivered(e))
+	s.pipeline.record.AddChange(alert.Change{
+		Version: e.Version,
+		Facts:   e.Facts,
+		Outcome: alert.OutcomeNeverOpened,
+		At:      alert.MillisOf(time.Now()),
+	})
+	return true
 }
 
 // dropIfNeededAgain reports whether a version that was to be committed without a post must be

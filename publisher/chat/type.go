@@ -25,7 +25,7 @@ func (s Service) Type() publisher.Type {
 		Name:    s.Name,
 		Product: s.Product,
 		Traits: publisher.Traits{
-			LifeCycle:            decide.LifeCycle{Audience: decide.Chat},
+			LifeCycle:            decide.LifeCycle{Audience: decide.Chat, Ends: decide.EndsExplained},
 			Shape:                Shape,
 			FirstStart:           "now",
 			MaxRequestsPerMinute: s.MaxRequestsPerMinute,

@@ -1,11 +1,14 @@
 package simulated
 
 import (
+	"fmt"
+	"net/http"
 	"testing"
 	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
 )
 
 // incidentTableEntry is a ticket system that can only create tickets.
@@ -114,5 +117,56 @@ func TestAPagerThatShowsEndsGetsOnlyOneForEachPage(t *testing.T) {
 			}
 			v.wantEvents("their ends", 2)
 		}
+	})
+}
+
+func TestPeopleReadNoCloseOfAnAlertThatEndedBetweenTwoPolls(t *testing.T) {
+	atEachEntry(t, entriesThatShowEnds(t), func(v *vendorSite) {
+		v.pass(time.Minute)
+		v.closeInSCOM(v.group.Raise(diskFull))
+		v.wantEvents("an alert that no poll saw open", 0)
+	})
+}
+
+// After the outage, a chat may get the alert and then its close. A pager must not get the alert.
+func TestPeopleReadNoCloseWithoutItsAlertAfterAnOutage(t *testing.T) {
+	t.Parallel()
+	for _, r := range entriesThatShowEnds(t) {
+		for _, status := range []int{http.StatusServiceUnavailable, http.StatusForbidden} {
+			t.Run(fmt.Sprint(r.text("Name"), " as ", r.text("Type"), ", HTTP ", status), func(t *testing.T) {
+				withRecipe(t, r, site{}, func(v *vendorSite) {
+					v.pass(time.Minute)
+					v.server.SetFaults(publishertest.Faults{Status: status})
+					id := v.group.Raise(diskFull)
+					v.pass(time.Minute)
+					v.closeInSCOM(id)
+					v.pass(time.Minute)
+
+					v.server.SetFaults(publishertest.Faults{})
+					want := 2
+					if r.text("Name") == "ntfy" {
+						want = 0
+					}
+					v.wantEvents("the outage", want)
+					v.group.Raise(diskFull)
+					v.wantEvents("the next alert", want+1)
+					v.awaitLevel(v1.OK)
+				})
+			})
+		}
+	}
+}
+
+func TestAPageWhoseResponseWasLostGetsItsClose(t *testing.T) {
+	atEachEntry(t, []recipe{pastedRecipe(t, "ntfy"), printedRecipe(t, "ntfy")}, func(v *vendorSite) {
+		v.pass(time.Minute)
+		v.server.SetFaults(publishertest.Faults{Status: http.StatusGatewayTimeout})
+		id := v.group.Raise(diskFull)
+		v.pass(time.Minute)
+		v.closeInSCOM(id)
+		v.pass(time.Minute)
+
+		v.server.SetFaults(publishertest.Faults{})
+		v.wantEvents("the outage", 1)
 	})
 }
