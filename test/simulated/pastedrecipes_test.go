@@ -1,11 +1,13 @@
 package simulated
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
@@ -164,4 +166,34 @@ func TestAnotherTopicOrJiraKeyGetsTheOpenAlerts(t *testing.T) {
 			v.t.Errorf("got %+v, want the second at the other topic", v.ntfy.Notifications())
 		}
 	})
+}
+
+func TestThePreviewOfAChangeToATypeWarnsOfNoLoss(t *testing.T) {
+	t.Parallel()
+	for _, name := range formerWebhooks {
+		t.Run(name, func(t *testing.T) {
+			withRecipe(t, pastedRecipe(t, name), site{}, func(v *vendorSite) {
+				v.group.Raise(diskFull)
+				v.wantEvents("the raise", 1)
+
+				text := strings.Replace(v.settingsOf("primary").Text, v.entry, printedRecipe(t, name).atVendorHost(t), 1)
+				preview, err := v.operator("primary").Simulate(v.t.Context(), []byte(text), v1.SimulateQuery{})
+				if err != nil {
+					v.t.Fatal(err)
+				}
+				changed, _ := lists.Find(preview.Destinations, func(d v1.SimulatedDestination) bool { return d.Name == name })
+				if changed.Message == nil || changed.Effect == nil {
+					v.t.Fatalf("got %+v, want the new message and the effect", changed)
+				}
+				warnings := slices.DeleteFunc(changed.Warnings, func(w string) bool { return strings.Contains(w, "representative") })
+				if len(warnings) > 0 || len(changed.Message.GoneFields) > 0 {
+					v.t.Errorf("got the warnings %q and the lost fields %q, want none", warnings, changed.Message.GoneFields)
+				}
+				// Only Jira can update an alert. Elsewhere, sending it again would add a message.
+				if name != "jira" && changed.Effect.Outdated > 0 {
+					v.t.Errorf("got %+v, want no advice to send the alert again", changed.Effect)
+				}
+			})
+		})
+	}
 }
