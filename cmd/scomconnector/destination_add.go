@@ -118,8 +118,9 @@ func (a *destinationAdder) run(t terminal, n *nodeClient, typ string, force bool
 	err = change.apply(t)
 	if err != nil && adviceToSetSecret.MatchString(err.Error()) {
 		return hintedError{
-			err:  errors.New(rewriteSecretAdvice(err)),
-			hint: "repeat the command with the right secret; --address gives another Url. If you are sure, --force adds it",
+			err: errors.New(rewriteSecretAdvice(err)),
+			hint: "repeat the command with the right secret; give an optional one as in --secret ApiKey. " +
+				"--address gives another Url. If you are sure, --force adds the destination",
 		}
 	}
 	if err == nil && typ == settings.TypeLAM && !n.json {
