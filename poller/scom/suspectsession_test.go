@@ -39,14 +39,14 @@ func TestASessionInDoubtIsRenewed(t *testing.T) {
 				w.group.Raise(scomtest.Alert{Name: "a"})
 				w.mustPoll()
 				w.consoles[0].SetFaults(scomtest.Faults{Path: "data/alert", Status: c.status, Message: c.message})
-				for range 10 * 60 {
+				for range 9*60 + 30 { // ends between two renewals
 					if _, _, err := w.poll(alert.Query{}); err == nil {
 						t.Fatal("no error")
 					}
 					synctest.Sleep(time.Second)
 				}
 				if n := w.consoles[0].Counters().Logons; n != 11 {
-					t.Errorf("%d log-ons in ten minutes, want the first, and one each minute", n)
+					t.Errorf("%d log-ons, want the first, and one at the start of each of ten minutes", n)
 				}
 			})
 		})
