@@ -157,6 +157,17 @@ func TestPeopleReadNoCloseWithoutItsAlertAfterAnOutage(t *testing.T) {
 	}
 }
 
+func TestAnOmittedCloseDoesNotEndAPagersOutage(t *testing.T) {
+	atEachEntry(t, []recipe{pastedRecipe(t, "ntfy"), printedRecipe(t, "ntfy")}, func(v *vendorSite) {
+		v.server.SetFaults(publishertest.Faults{Status: http.StatusForbidden})
+		id := v.group.Raise(diskFull)
+		v.pass(time.Minute)
+		v.closeInSCOM(id)
+		v.pass(5 * time.Minute)
+		v.expectLevel("after the close", v1.Stopped)
+	})
+}
+
 func TestAPageWhoseResponseWasLostGetsItsClose(t *testing.T) {
 	atEachEntry(t, []recipe{pastedRecipe(t, "ntfy"), printedRecipe(t, "ntfy")}, func(v *vendorSite) {
 		v.pass(time.Minute)

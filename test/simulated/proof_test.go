@@ -256,10 +256,13 @@ func TestNeitherATestNorACloseProvesThatAPagerAcceptsAlerts(t *testing.T) {
 	for _, status := range []int{http.StatusForbidden, http.StatusNotFound} {
 		t.Run(http.StatusText(status), func(t *testing.T) {
 			atEach(t, []string{"pagerduty", "ntfy"}, site{}, func(v *vendorSite, _ string) {
+				earlier := v.group.Raise(diskFull) // ntfy gets only the close of an alert that it has shown
+				v.pass(20 * time.Second)
 				v.server.SetFaults(publishertest.Faults{RejectRules: []publishertest.RejectRule{{If: opensAtPager.Match, Status: status}}})
 				id := v.group.Raise(diskFull)
 				v.pass(time.Minute)
 				v.closeInSCOM(id)
+				v.closeInSCOM(earlier)
 				v.pass(2 * time.Minute)
 				v.expectLevel("after the close", v1.Degraded)
 
