@@ -39,7 +39,7 @@ type Ends uint8
 const (
 	EndsByKey     Ends = iota // the receiver finds the alert by its key, so nobody notices a needless end
 	EndsShown                 // people read each end as a message
-	EndsExplained             // like EndsShown, but the message says so if people have not seen the alert open
+	EndsExplained             // like EndsShown, but an alert that people have not seen reads "Opened and closed"
 	EndsNotSent               // the receiver can only create alerts; an end is committed as sent, but not posted
 )
 

@@ -66,26 +66,35 @@ func (s *sender) commitMarks(ctx context.Context, marks []ledger.Last) error {
 	return s.commit(ctx, Commit{Handled: marks})
 }
 
-// dropIfNeedless reports whether an event needs no post. Either it is withdrawn, or people would read
-// it as the end of an alert that never reached them.
-//
-// The reader queues such an end, because the delivered map has the attempt to post the alert. Only
-// the sender knows that every attempt has certainly failed.
+// dropIfNeedless drops an event that is withdrawn, or that cancelUnseenEnd has cancelled. It reports
+// whether the event was dropped.
 func (s *sender) dropIfNeedless(e *alert.Event) bool {
-	policy := &s.pipeline.policy
-	isWithdrawn := s.pipeline.dropIfWithdrawn(e, s.inFlight)
-	if policy.Ends != decide.EndsShown {
-		return isWithdrawn
-	}
-
-	entry, _ := s.inFlight.get(e.ID)
-	if isWithdrawn {
-		neverArrived := e.NewToDestination && !s.pipeline.isOpen(e.ID)
-		if neverArrived && entry.count == 1 && policy.IsEndState(entry.newest.State) {
-			s.inFlight.setUnsentEnd(entry.newest)
+	showsEnds := s.pipeline.policy.Ends == decide.EndsShown
+	if s.pipeline.dropIfWithdrawn(e, s.inFlight) {
+		if showsEnds {
+			s.cancelUnseenEnd(e)
 		}
 		return true
 	}
+	return showsEnds && s.dropIfCancelled(e)
+}
+
+// cancelUnseenEnd cancels an alert's queued close or resolve, if the withdrawn event would have
+// opened the alert and has never arrived. People would otherwise read "Closed" for an unknown alert.
+// The reader cannot decide this, because the delivered map does not say whether a post has failed.
+func (s *sender) cancelUnseenEnd(withdrawn *alert.Event) {
+	entry, _ := s.inFlight.get(withdrawn.ID)
+	neverArrived := withdrawn.NewToDestination && !s.pipeline.isOpen(withdrawn.ID)
+	onlyEndWaits := entry.count == 1 && s.pipeline.policy.IsEndState(entry.newest.State)
+	if neverArrived && onlyEndWaits {
+		s.inFlight.setUnsentEnd(entry.newest)
+	}
+}
+
+// dropIfCancelled adds a cancelled end to the next commit without a post, unless an operator has
+// requested the alert. It reports whether the event was dropped.
+func (s *sender) dropIfCancelled(e *alert.Event) bool {
+	entry, _ := s.inFlight.get(e.ID)
 	if entry.requested || entry.unsentEnd == nil || *entry.unsentEnd != e.Version {
 		return false
 	}

@@ -185,7 +185,8 @@ func TestThePreviewOfAChangeToATypeWarnsOfNoLoss(t *testing.T) {
 				if changed.Message == nil || changed.Effect == nil {
 					v.t.Fatalf("got %+v, want the new message and the effect", changed)
 				}
-				warnings := slices.DeleteFunc(changed.Warnings, func(w string) bool { return strings.Contains(w, "representative") })
+				isAboutSampleSize := func(w string) bool { return strings.Contains(w, "representative") }
+				warnings := slices.DeleteFunc(changed.Warnings, isAboutSampleSize)
 				if len(warnings) > 0 || len(changed.Message.GoneFields) > 0 {
 					v.t.Errorf("got the warnings %q and the lost fields %q, want none", warnings, changed.Message.GoneFields)
 				}
