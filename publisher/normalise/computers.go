@@ -74,15 +74,18 @@ func (c Computer) MatchesName(name string) bool {
 }
 
 // MatchesAlert reports whether the alert is about the computer.
-func (c Computer) MatchesAlert(a *alert.Alert) bool { return c.matchesAnyName(ComputerNames(a)) }
+func (c Computer) MatchesAlert(a *alert.Alert) bool { return c.MatchesAnyName(ComputerNamesOf(a)) }
 
 // fullNameCount is how many of the ComputerNames are compared with every Computer. The remaining
 // names are compared only with a Computer that has no domain.
 const fullNameCount = 3
 
-// ComputerNames returns the names by which a Computer can match the alert. One of them may end with
-// an instance of SQL Server, and some may be empty.
-func ComputerNames(a *alert.Alert) [5]string {
+// ComputerNames are the names by which a Computer can match an alert. One of them may end with an
+// instance of SQL Server, and some may be empty.
+type ComputerNames [5]string
+
+// ComputerNamesOf returns the alert's names.
+func ComputerNamesOf(a *alert.Alert) ComputerNames {
 	rawHost, _ := rawHostOf(a)
 	server := a.Computer
 	if server == "" {
@@ -91,16 +94,17 @@ func ComputerNames(a *alert.Alert) [5]string {
 	if server == rawHost {
 		rawHost = ""
 	}
-	return [...]string{server, rawHost, a.PrincipalName, withoutDomain(server), a.NetbiosComputer}
+	return ComputerNames{server, rawHost, a.PrincipalName, withoutDomain(server), a.NetbiosComputer}
 }
 
 // matchesAnyComputer reports whether the alert is about one of the computers.
 func matchesAnyComputer(computers []Computer, a *alert.Alert) bool {
-	names := ComputerNames(a)
-	return slices.ContainsFunc(computers, func(c Computer) bool { return c.matchesAnyName(names) })
+	names := ComputerNamesOf(a)
+	return slices.ContainsFunc(computers, func(c Computer) bool { return c.MatchesAnyName(names) })
 }
 
-func (c Computer) matchesAnyName(names [5]string) bool {
+// MatchesAnyName reports whether an alert with these names is about the computer.
+func (c Computer) MatchesAnyName(names ComputerNames) bool {
 	compared := names[:fullNameCount]
 	if c.hasNoDomain {
 		compared = names[:]

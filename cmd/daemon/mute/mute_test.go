@@ -99,6 +99,26 @@ func TestTheIndexOfHostsFindsWhatTheRulesMatch(t *testing.T) {
 	}
 }
 
+func TestDestinationsThatShareTheIndexKeepTheirOwnMutes(t *testing.T) {
+	list := NewList([]state.Mute{
+		tonight(state.Mute{Host: "web*", Destination: "a"}),
+		tonight(state.Mute{Host: "*01", Alert: "Other", Destination: "b"}),
+	}, history(t, hooks("a", "b")))
+	other := diskFull
+	other.Name = "Other"
+	elsewhere := alert.Alert{Name: diskFull.Name, PrincipalName: "sql02.contoso.com"}
+
+	for range 2 { // the second round finds the hosts in the cache
+		for destination, want := range map[string][3]bool{"a": {true, true, false}, "b": {false, true, false}} {
+			set := list.ForDestination(destination, 1)
+			got := [3]bool{isMuted(set, diskFull, noon), isMuted(set, other, noon), isMuted(set, elsewhere, noon)}
+			if got != want {
+				t.Errorf("at %s: got %v, want %v", destination, got, want)
+			}
+		}
+	}
+}
+
 func TestThePastKeepsItsAnswers(t *testing.T) {
 	set := NewList([]state.Mute{
 		{ID: "short", All: true, From: hour(1), Until: hour(3)},
