@@ -21,11 +21,14 @@ const maxMutedChanges = 200_000
 // It also holds the titles of rejected alerts, which every status needs. It is safe for concurrent
 // use.
 type Cache struct {
-	seed   maphash.Seed
-	mu     sync.Mutex          // guards the fields below
-	seen   map[uint64]struct{} // hashes of the recorded changes
-	titles map[alert.ID]title
-	muted  map[uint64]mutedChange // by hash of change and pipeline
+	seed maphash.Seed
+	mu   sync.Mutex // guards the fields below
+	// seen has, for the hash of each recorded change, a bit for each pipeline. So a change that 30
+	// destinations filter out takes no more room than a change that one does.
+	seen            map[uint64]uint64
+	pipelineNumbers map[string]int // in the order of first use
+	titles          map[alert.ID]title
+	muted           map[uint64]mutedChange // by hash of change and pipeline
 }
 
 type title struct{ name, host, object string }
@@ -33,39 +36,53 @@ type title struct{ name, host, object string }
 // NewCache returns an empty Cache.
 func NewCache() *Cache {
 	return &Cache{
-		seed:   maphash.MakeSeed(),
-		seen:   map[uint64]struct{}{},
-		titles: map[alert.ID]title{},
-		muted:  map[uint64]mutedChange{},
+		seed:            maphash.MakeSeed(),
+		seen:            map[uint64]uint64{},
+		pipelineNumbers: map[string]int{},
+		titles:          map[alert.ID]title{},
+		muted:           map[uint64]mutedChange{},
 	}
 }
 
 // MarkSeen remembers a change with this outcome, pipeline and version of the settings, and reports
 // whether that combination is new.
 func (c *Cache) MarkSeen(v alert.Version, outcome alert.Outcome, pipeline string, settingsVersion uint64) bool {
+	const pipelinesPerMask = 64
 	type key struct {
 		alert.Version
 		outcome         alert.Outcome
-		pipeline        string
 		settingsVersion uint64
+		mask            int
 	}
-	sum := maphash.Comparable(c.seed, key{
-		Version:         v,
-		outcome:         outcome,
-		pipeline:        pipeline,
-		settingsVersion: settingsVersion,
-	})
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if _, known := c.seen[sum]; known {
+	number := c.pipelineNumber(pipeline)
+	bit := uint64(1) << (number % pipelinesPerMask)
+	sum := maphash.Comparable(c.seed, key{
+		Version:         v,
+		outcome:         outcome,
+		settingsVersion: settingsVersion,
+		mask:            number / pipelinesPerMask,
+	})
+	if c.seen[sum]&bit != 0 {
 		return false
 	}
 	if len(c.seen) >= maxSeen {
 		clear(c.seen)
 	}
-	c.seen[sum] = struct{}{}
+	c.seen[sum] |= bit
 	return true
+}
+
+// pipelineNumber returns the pipeline's number, which it assigns on first use. The caller holds c.mu.
+func (c *Cache) pipelineNumber(pipeline string) int {
+	number, known := c.pipelineNumbers[pipeline]
+	if !known {
+		number = len(c.pipelineNumbers)
+		c.pipelineNumbers[strings.Clone(pipeline)] = number
+	}
+	return number
 }
 
 // MarkIfNew remembers the entry, and reports whether it is new and should be appended.
