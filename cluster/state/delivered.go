@@ -26,6 +26,9 @@ type deliveredMap struct {
 	// copied before it is changed.
 	unshared [ShardCount]uint16
 	count    int // number of entries
+	// confirmedByState counts the confirmed versions in each resolution state, so that the status,
+	// which is computed every second, need not scan the map.
+	confirmedByState [256]int32
 	// expiring indexes the IDs of entries by the 10 s bucket in which their closed version or their
 	// baseline expires, so that forget need not scan the whole map. An ID may stay listed after its
 	// entry has changed. That has no effect on the state, because forget checks the entry itself.
@@ -104,6 +107,7 @@ func (d *deliveredMap) update(id alert.ID, change func(ledger.Entry) ledger.Entr
 	d.count += len(list.entries)
 	d.setSlice(s, list)
 	d.indexExpiry(id, before, after)
+	d.countConfirmed(before.Last, after.Last)
 	return true
 }
 
@@ -119,6 +123,7 @@ func (d *deliveredMap) updateAll(change func(ledger.Entry) ledger.Entry) (change
 			after := change(before)
 			kept.put(len(kept.entries), false, packed.id, after)
 			d.indexExpiry(packed.id, before, after)
+			d.countConfirmed(before.Last, after.Last)
 			differs = differs || after != before
 		}
 		if differs {
@@ -192,6 +197,16 @@ func (d *deliveredMap) setSlice(s int, list entrySlice) {
 	}
 	d.shards[i][j] = list
 	d.unshared[i] |= 1 << j
+}
+
+// countConfirmed updates confirmedByState for a change of one entry.
+func (d *deliveredMap) countConfirmed(before, after ledger.Last) {
+	if before.IsConfirmed() {
+		d.confirmedByState[before.State]--
+	}
+	if after.IsConfirmed() {
+		d.confirmedByState[after.State]++
+	}
 }
 
 func bucketOf(m alert.Millis) int64 {

@@ -29,7 +29,7 @@ func recorded(s *State, pipeline string, id alert.ID) (alert.Version, bool) {
 }
 
 func countOpen(s *State, pipeline string) int {
-	return s.CountOpen(pipeline, func(ledger.Last) bool { return true })
+	return len(slices.Collect(s.OpenAlerts(pipeline)))
 }
 
 // fill sets every stored field below v to a value other than zero, including fields that are added later.

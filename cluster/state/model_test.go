@@ -308,6 +308,8 @@ func checkHistory(t *testing.T, seed uint64, commands int) {
 		}
 		checkCursors(t, c, cursors, s)
 		compareModel(t, s, m)
+		checkOpenCounts(t, s)
+		checkOpenCounts(t, restarted)
 
 		if h.IntN(10) == 0 {
 			restored := New()
@@ -325,6 +327,23 @@ func checkHistory(t *testing.T, seed uint64, commands int) {
 		}
 		if t.Failed() {
 			t.Fatalf("after command %d, %+v", i, c)
+		}
+	}
+}
+
+// checkOpenCounts compares the running counts of open alerts with a scan.
+func checkOpenCounts(t *testing.T, s *State) {
+	for _, p := range s.Pipelines() {
+		for _, firstEndState := range []uint8{alert.StateResolved, alert.StateClosed} {
+			want := 0
+			for last := range s.OpenAlerts(p.Name) {
+				if last.IsConfirmed() && last.State < firstEndState {
+					want++
+				}
+			}
+			if got := s.CountOpen(p.Name, firstEndState); got != want {
+				t.Errorf("%s has %d alerts below state %d, want %d", p.Name, got, firstEndState, want)
+			}
 		}
 	}
 }

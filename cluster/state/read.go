@@ -117,8 +117,13 @@ func (s *State) HasStarted(pipeline string) bool {
 
 // CountDeliveredSince counts the open alerts whose delivered version was last modified at or after
 // to. A Rewind to that time sends them again. It scans the whole delivered map.
-func (s *State) CountDeliveredSince(pipeline string, to alert.Millis) int {
-	return s.CountOpen(pipeline, func(last ledger.Last) bool { return last.IsConfirmed() && last.LastModified >= to })
+func (s *State) CountDeliveredSince(pipeline string, to alert.Millis) (n int) {
+	for last := range s.OpenAlerts(pipeline) {
+		if last.IsConfirmed() && last.LastModified >= to {
+			n++
+		}
+	}
+	return n
 }
 
 // SettingsChangedOrRewound returns a channel that is closed when the settings change, a pipeline is
@@ -161,12 +166,13 @@ func (s *State) OpenAlerts(pipeline string) iter.Seq[ledger.Last] {
 	}
 }
 
-// CountOpen counts the OpenAlerts that meet the condition.
-func (s *State) CountOpen(pipeline string, condition func(ledger.Last) bool) (n int) {
-	for last := range s.OpenAlerts(pipeline) {
-		if condition(last) {
-			n++
-		}
+// CountOpen counts the alerts that the destination is known to have had, and whose resolution state
+// is below firstEndState. It does not scan the delivered map.
+func (s *State) CountOpen(pipeline string, firstEndState uint8) (n int) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for _, count := range s.pipelines.get(pipeline).delivered.confirmedByState[:firstEndState] {
+		n += int(count)
 	}
 	return n
 }

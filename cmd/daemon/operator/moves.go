@@ -58,5 +58,5 @@ func (c Cluster) serveNotes(_ context.Context, req settingsRequest) ([]string, e
 
 // countOpenAt counts the alerts that were delivered to the destination, and have not ended there.
 func (c Cluster) countOpenAt(d settings.Destination) int {
-	return c.State.CountOpen(d.Pipeline(), d.LifeCycle().IsOpen)
+	return c.State.CountOpen(d.Pipeline(), d.LifeCycle().FirstEndState())
 }
