@@ -82,6 +82,7 @@ func newAttempt(dest *Destination, batch []alert.Event, options alert.PublishOpt
 func (a *attempt) run(ctx context.Context) {
 	first := a.dest.endpoints[0] // a destination with a CloseUrl has no other
 	first.failedURLStatus = cmp.Or(first.failedURLStatus, a.options.FailedURLStatus)
+	a.dropOtherProgress()
 	a.decideUnpostableCloses()
 	a.skipUpdates()
 	a.rejectOversized()
@@ -162,8 +163,9 @@ func (a *attempt) offer(ctx context.Context, step routeStep) {
 		if p := pieces[0]; decidedAlone > 1 && len(p) > 1 {
 			pieces = slices.Concat([][]int{p[:1], p[1:]}, pieces[1:])
 		}
+		var out result
+		pieces, out = a.postFirstPieces(ctx, step.endpoint, pieces)
 		piece := pieces[0]
-		out := a.postPiece(ctx, step.endpoint, piece, a.dest.cfg.ResponseTimeout)
 		switch {
 		case out.class == classAccepted:
 			pieces = pieces[1:]

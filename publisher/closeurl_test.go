@@ -179,14 +179,15 @@ func TestEveryKindOfCloseGoesToTheCloseURL(t *testing.T) {
 	for _, key := range []string{"close", "clear", "probe", "test"} {
 		want = append(want, "/"+key+`/close {"token":"t","key":"`+key+`"}`)
 	}
-	if got := requests(); !slices.Equal(got, want) {
+	slices.Sort(want) // requests overlap
+	if got := slices.Sorted(slices.Values(requests())); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
 func TestAReceiverThatCanOnlyCreateGetsNoKindOfClose(t *testing.T) {
 	for body, want := range map[publisher.BodyFormat][]string{
-		publisher.BodyObject:  {`/ {"key":"open"}`, `/ {"key":"alarm"}`, `/ {"key":"logged"}`},
+		publisher.BodyObject:  {`/ {"key":"alarm"}`, `/ {"key":"logged"}`, `/ {"key":"open"}`},
 		publisher.BodyList:    {`/ [{"key":"open"},{"key":"alarm"},{"key":"logged"}]`},
 		publisher.BodyWrapped: {`/ {"events":[{"key":"open"},{"key":"alarm"},{"key":"logged"}]}`},
 	} {
@@ -196,7 +197,7 @@ func TestAReceiverThatCanOnlyCreateGetsNoKindOfClose(t *testing.T) {
 
 		delivery := d.Publish(t.Context(), eachKindOfEvent(), noOptions)
 
-		if got := requests(); !slices.Equal(got, want) {
+		if got := slices.Sorted(slices.Values(requests())); !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", body, got, want)
 		}
 		if got := delivery.Results[3:]; !slices.Equal(got, slices.Repeat([]alert.EventResult{alert.EventUnneeded}, 4)) {

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"maps"
+	"slices"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -20,12 +22,28 @@ type Composer interface {
 	Compose(events []alert.Event) [][]byte
 }
 
-// composeProgress counts the accepted requests of an event that needs several. Without it, a
+// composeProgress counts the accepted requests of each event that needs several. Without it, a
 // receiver that accepts one request and returns 429 for the next would get the first request
 // forever.
-type composeProgress struct {
-	alert.Version
-	accepted int
+type composeProgress map[alert.Version]int
+
+// dropOtherProgress forgets the progress of the events that are not in this batch.
+func (a *attempt) dropOtherProgress() {
+	for _, ep := range a.dest.endpoints {
+		maps.DeleteFunc(ep.progress, func(v alert.Version, _ int) bool {
+			return !slices.ContainsFunc(a.batch, func(e alert.Event) bool { return e.Version == v })
+		})
+	}
+}
+
+// CountFitting returns how many of the first events fit into one call of a Composer, at least one.
+// For other Kinds, it returns len(events).
+func (d *Destination) CountFitting(events []alert.Event) int {
+	composer, isComposer := d.cfg.Kind.(Composer)
+	if !isComposer {
+		return len(events)
+	}
+	return composer.CountFitting(events)
 }
 
 // sendPiece sends the requests for a piece, and stops at the first request that is not accepted.
@@ -45,20 +63,20 @@ func (a *attempt) sendPiece(ctx context.Context, ep *endpoint, piece []int, time
 	}
 
 	first := a.batch[piece[0]].Version
-	if ep.progress.Version != first || ep.progress.accepted >= len(bodies) {
-		ep.progress = composeProgress{Version: first}
+	if ep.progress[first] >= len(bodies) { // the event needs fewer requests than at its last try
+		delete(ep.progress, first)
 	}
-	for {
-		out := a.send(ctx, ep, []alert.Event{{Body: bodies[ep.progress.accepted]}}, []int{0}, timeout)
+	for i := ep.progress[first]; ; i++ {
+		out := a.send(ctx, ep, []alert.Event{{Body: bodies[i]}}, []int{0}, timeout)
 		if out.class != classAccepted {
-			out.partial = ep.progress.accepted > 0
+			out.partial = i > 0
 			return out
 		}
-		ep.progress.accepted++
-		if ep.progress.accepted == len(bodies) {
-			ep.progress = composeProgress{}
+		if i == len(bodies)-1 {
+			delete(ep.progress, first)
 			return out
 		}
+		ep.progress[first] = i + 1
 	}
 }
 

@@ -11,7 +11,8 @@
 // are opposite. If the endpoint is broken or down, all events stay pending. If it rejects one event
 // and accepts others, only that event is rejected. A single response often does not show which case
 // applies. result.go classifies each response, attempt.go offers a batch to the endpoints, send.go
-// waits out rate limits, and search.go finds the events at fault. strict.go has the different rules
+// waits out rate limits, overlap.go sends several requests at once, and search.go finds the events
+// at fault. strict.go has the different rules
 // for receivers that check events against their own state, and closeurl.go a webhook's address for
 // closes.
 //

@@ -9,7 +9,7 @@ import (
 )
 
 // Wherever a drain interrupts a Publish, no request follows, the verdicts are what the receiver has, and nothing is blamed wrongly.
-func TestADrainEndsAPublishAfterTheRequestUnderWay(t *testing.T) {
+func TestADrainEndsAPublishAfterTheRequestsUnderWay(t *testing.T) {
 	const n, bad = 8, 2
 	for name, c := range map[string]struct {
 		body    publisher.BodyFormat // empty: a LAM
@@ -31,7 +31,12 @@ func TestADrainEndsAPublishAfterTheRequestUnderWay(t *testing.T) {
 				}
 				l.SetFaults(c.faults)
 				d, batch := destination(t, cfg), events(n)
-				got := d.Publish(t.Context(), batch, alert.PublishOptions{TestEvent: testEvent, Draining: func() bool { return l.Counts().Requests >= allowed }})
+				begun := 0
+				draining := func() bool { // called before each request
+					begun++
+					return begun > allowed
+				}
+				got := d.Publish(t.Context(), batch, alert.PublishOptions{TestEvent: testEvent, Draining: draining})
 				if requests, state := l.Counts().Requests, d.Status()[0].State; requests != allowed || state == "failing" || len(got.Unconfirmed) > 0 {
 					t.Fatalf("drained after %d requests: %d were made, the receiver is %s, unconfirmed are %v", allowed, requests, state, got.Unconfirmed)
 				}

@@ -38,7 +38,8 @@ type endpoint struct {
 
 	acceptedRequests atomic.Uint64
 
-	// The fields from here to failedURLStatus are used only by Publish, and so need no lock.
+	// The fields from here to failedURLStatus are used only by Publish, and so need no lock but turn.
+	turn             turn
 	blanketRejection blanketRejection
 	invalidAlerts    []alert.ID // open alerts rejected since the last accepted request; at most minRejectedAlerts
 	progress         composeProgress
@@ -76,6 +77,7 @@ func newEndpoint(cfg EndpointConfig, destCfg Config, conns *connSet) (*endpoint,
 		user:           cfg.Username,
 		password:       cfg.Password,
 		conns:          conns,
+		progress:       composeProgress{},
 		isLAM:          destCfg.Kind.RequestFormat().IsLAM,
 		connectTimeout: destCfg.ConnectTimeout,
 	}

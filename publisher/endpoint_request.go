@@ -82,7 +82,9 @@ func (ep *endpoint) postOnce(
 	req.Body = body
 	req.ContentLength = int64(size)
 
+	ep.turn.release()
 	res, err := netfault.RoundTrip(ep.transport, req)
+	ep.turn.take()
 	if err != nil {
 		body.detach()
 		out = ep.transportFailure(watch, err)
@@ -124,7 +126,9 @@ func (ep *endpoint) newRequest(watch *watchdog, method string, header http.Heade
 // credentials had expired.
 func (ep *endpoint) readResponse(watch *watchdog, res *http.Response, sentEvent []byte) (out result, shouldRetry bool) {
 	defer res.Body.Close()
+	ep.turn.release()
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxResponseBytes+1))
+	ep.turn.take()
 	success := res.StatusCode >= 200 && res.StatusCode <= 299
 	if err != nil && success && ep.isLAM {
 		// The missing part of a LAM's response could have been "success": false. The responses of

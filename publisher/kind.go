@@ -121,12 +121,13 @@ type PublishFunc func(ctx context.Context, batch []alert.Event, o alert.PublishO
 type Response struct {
 	Status        int
 	Header        http.Header
-	Body          []byte // the first 64 KiB or so
-	IsHTML        bool   // the body is a web page
-	IsPlainText   bool   // the body is not HTML, not JSON and not empty
-	FailureMarker string // the JSON member that reports a failure despite a 2xx, such as `"ok": false`; otherwise empty
-	LooksAccepted bool   // the status is 2xx, and the body is empty or JSON that reports no failure
-	sentEvent     []byte // the request's first event; nil if it had none
+	Body          []byte        // the first 64 KiB or so
+	IsHTML        bool          // the body is a web page
+	IsPlainText   bool          // the body is not HTML, not JSON and not empty
+	FailureMarker string        // the JSON member that reports a failure despite a 2xx, such as `"ok": false`; otherwise empty
+	LooksAccepted bool          // the status is 2xx, and the body is empty or JSON that reports no failure
+	request       *http.Request // nil if it is unknown
+	sentEvent     []byte        // the request's first event; nil if it had none
 }
 
 // Classification is a Session's interpretation of a Response.

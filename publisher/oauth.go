@@ -111,8 +111,10 @@ func (s *oauthSession) Sign(ctx context.Context, h http.Header) error {
 	if err := s.Session.Sign(ctx, h); err != nil {
 		return err
 	}
-	s.previousToken = cmp.Or(s.token.Value, s.previousToken)
-	return s.token.Sign(h, func() (Token, error) { return s.logOn(ctx) })
+	return s.token.Sign(h, func() (Token, error) {
+		s.previousToken = cmp.Or(s.token.Value, s.previousToken)
+		return s.logOn(ctx)
+	})
 }
 
 func (s *oauthSession) Secrets() []string {
@@ -128,6 +130,11 @@ func (s *oauthSession) Secrets() []string {
 func (s *oauthSession) Classify(res Response) Classification {
 	class := s.Session.Classify(res)
 	wasRejected := s.wasRejected
+	// If an overlapping request has replaced the token meanwhile, the new token is not at fault.
+	if res.DeniesAccess() && res.request != nil && res.request.Header.Get("Authorization") != "Bearer "+s.token.Value {
+		class.CredentialsExpired = true
+		return class
+	}
 
 	forbidden := res.Status == http.StatusForbidden
 	// A token with an unknown lifetime may have expired, and some receivers respond to that with a

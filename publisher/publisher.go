@@ -89,7 +89,8 @@ type Destination struct {
 	endpoints         []*endpoint
 	conns             *connSet // every open connection
 	pace              *retry.RateLimiter
-	pauseEndRequested atomic.Bool // EndPause was called since the last request
+	pauseEndRequested atomic.Bool  // EndPause was called since the last request
+	inFlightLimit     atomic.Int32 // see InFlightLimit
 
 	mu        sync.Mutex    // guards inUse and recovered
 	inUse     int           // index of the endpoint that last accepted a request
@@ -177,7 +178,8 @@ func (d *Destination) MaxEvents() int { return d.format.MaxEvents }
 // Publish tries once to deliver the batch: to the most preferred endpoint that works and, if that
 // fails, to the others in turn. An event that an endpoint rejects while it accepts others gets the
 // result alert.EventRejected. An event that is still alert.EventPending may have arrived if a
-// response was lost. The versions of one alert keep their order.
+// response was lost. The events of one incident keep their order, but others may be posted
+// at the same time (see overlap.go).
 //
 // Publish never parks an event, and waits only through o.Wait. It returns when ctx ends, and each
 // of its requests has a timeout. It keeps no reference to the batch. Unless the Kind is a Composer,

@@ -12,7 +12,11 @@ import (
 // postPiece sends one piece, and records the results of its events as far as the response decides
 // them.
 func (a *attempt) postPiece(ctx context.Context, ep *endpoint, piece []int, timeout time.Duration) result {
-	out := a.sendPiece(ctx, ep, piece, timeout)
+	return a.recordResult(ep, piece, a.sendPiece(ctx, ep, piece, timeout))
+}
+
+// recordResult records the results of a piece's events, and returns out with its final class.
+func (a *attempt) recordResult(ep *endpoint, piece []int, out result) result {
 	if out.unconfirmed() {
 		a.unconfirmed = append(a.unconfirmed, piece...)
 	}
@@ -145,12 +149,21 @@ func (a *attempt) awaitPace(ctx context.Context, ep *endpoint) (end func(), ok b
 		if end != nil {
 			return end, true
 		}
-		out := result{class: classDown, paced: true, retryAfter: wait, summary: "waits for MaxRequestsPerMinute"}
-		if a.options.Wait == nil || !a.options.Wait(ctx, ep.outage(out)) {
-			a.rateLimit = &endpointFailure{endpoint: ep, result: out}
+		if !a.waitForPace(ctx, ep, wait) {
+			a.rateLimit = &endpointFailure{endpoint: ep, result: pacedResult(wait)}
 			return nil, false
 		}
 	}
+}
+
+// waitForPace passes a wait for MaxRequestsPerMinute to options.Wait, and reports whether to continue.
+func (a *attempt) waitForPace(ctx context.Context, ep *endpoint, wait time.Duration) bool {
+	return a.options.Wait != nil && a.options.Wait(ctx, ep.outage(pacedResult(wait)))
+}
+
+// pacedResult returns the result of a request that MaxRequestsPerMinute does not allow yet.
+func pacedResult(wait time.Duration) result {
+	return result{class: classDown, paced: true, retryAfter: wait, summary: "waits for MaxRequestsPerMinute"}
 }
 
 // mayWaitOutRateLimit reports whether the attempt may wait for a rate limit to end. Only a search

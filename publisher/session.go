@@ -64,6 +64,7 @@ func (ep *endpoint) classifyResponse(res *http.Response, body, sentEvent []byte)
 		IsPlainText:   out.isPlainText,
 		FailureMarker: out.failureMarker,
 		LooksAccepted: out.class == classAccepted,
+		request:       res.Request,
 		sentEvent:     sentEvent,
 	})
 	if verdict.Accepted {

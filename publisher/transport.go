@@ -17,18 +17,18 @@ const maxConnectionAge = 2 * time.Minute
 type Transport struct {
 	*http.Transport
 	guarded   lockout.Transport         // wraps Transport, and pauses the requests of a rejected account
-	renewedAt atomic.Pointer[time.Time] // when the connection was last replaced
+	renewedAt atomic.Pointer[time.Time] // when the connections were last replaced
 }
 
 func (ep *endpoint) newTransport(cfg Config, host string) *Transport {
 	proto := new(http.Protocols)
-	proto.SetHTTP1(true) // LAMs use HTTP/1.1, and sequential requests gain nothing from HTTP/2
+	proto.SetHTTP1(true) // LAMs use HTTP/1.1, and a few connections serve overlapping requests as well as HTTP/2
 	t := &http.Transport{
 		DialContext:            ep.conns.dial,
 		TLSClientConfig:        ep.certs.tlsConfig(host),
 		TLSHandshakeTimeout:    ep.connectTimeout,
 		DisableCompression:     true,
-		MaxIdleConnsPerHost:    1, // requests do not overlap
+		MaxIdleConnsPerHost:    MaxInFlight,
 		IdleConnTimeout:        idleTimeout,
 		MaxResponseHeaderBytes: 64 << 10,
 		WriteBufferSize:        64 << 10,
@@ -41,7 +41,7 @@ func (ep *endpoint) newTransport(cfg Config, host string) *Transport {
 	}
 }
 
-// RoundTrip closes the idle connection once every maxConnectionAge, and sends the request unless
+// RoundTrip closes the idle connections once every maxConnectionAge, and sends the request unless
 // its account is paused.
 func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if at := t.renewedAt.Load(); at == nil || time.Since(*at) >= maxConnectionAge {

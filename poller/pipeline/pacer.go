@@ -2,7 +2,6 @@ package pipeline
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -17,32 +16,34 @@ const (
 	maxPacerBytes = 16 << 20
 )
 
-// pacer sits between the reader and the sender. It is used if the destination has a rate limit, or
-// if its waiting events are withdrawn (dropped) once they are no longer needed. The pacer collects
-// the reader's work, and fills one batch at the moment when the next request is allowed, so alerts
-// that had to wait are sent together. One goroutine owns it.
+// pacer sits between the reader and the sender, if events may have to queue (Pipeline.hasPacer). It
+// collects the reader's work, and fills one batch at the moment when the next request is allowed. So
+// the most urgent events go first (pacer_order.go), and alerts that had to wait are sent together.
+// One goroutine owns it.
 type pacer struct {
 	pipeline *Pipeline
 	in, out  *queue    // from the reader, and to the sender
 	inFlight *inFlight // versions that were read from SCOM, but are not committed yet
-	// requestsSinceSilencing counts the requests for other events that have overtaken a waiting
-	// silencing event, that is, a resolve or an acknowledge.
-	requestsSinceSilencing int
-	corrections            []ledger.Last // these need no request, and may overtake the waiting items
-	waiting                []pacerItem   // in the order in which they were read
-	waitingBytes           int           // total size of the waiting events
+	order    order
+
+	corrections  []ledger.Last // these need no request, and may overtake the waiting items
+	waiting      []pacerItem   // in the order in which they were read
+	waitingBytes int           // total size of the waiting events
 }
 
-// pacerItem is one element of the reader's work. Exactly one field is set.
+// pacerItem is one element of the reader's work. Exactly one of its pointers is set.
 type pacerItem struct {
 	event      *alert.Event
 	recordOnly *ledger.Last
 	parked     *ParkedEntry
 	result     *pollResult
+
+	rank   rank   // of the event
+	choice choice // whether the event goes into the batch that is being filled
 }
 
 // id returns the ID of the item's alert, or zero if it has none.
-func (i pacerItem) id() alert.ID {
+func (i *pacerItem) id() alert.ID {
 	switch {
 	case i.event != nil:
 		return i.event.ID
@@ -52,6 +53,14 @@ func (i pacerItem) id() alert.ID {
 		return i.parked.Version.ID
 	}
 	return alert.ID{}
+}
+
+// sharesIncident reports whether the item concerns the same incident at the destination as e.
+func (i *pacerItem) sharesIncident(e *alert.Event) bool {
+	if i.event != nil {
+		return i.event.SharesIncident(e)
+	}
+	return i.id() == e.ID
 }
 
 // newPacer returns a pacer that reads from in. The sender reads from the pacer's out queue, which
@@ -134,11 +143,12 @@ func (c *pacer) collect(w work) {
 // severity), the new event replaces it. Otherwise frequent repeats would fill the queue.
 func (c *pacer) add(e *alert.Event) {
 	c.waitingBytes += len(e.Body)
-	old := c.predecessor(e)
-	if old == nil || old.ID != e.ID || !old.Minor {
-		c.waiting = append(c.waiting, pacerItem{event: e})
+	item := c.predecessor(e)
+	if item == nil || item.event == nil || item.event.ID != e.ID || !item.event.Minor {
+		c.waiting = append(c.waiting, pacerItem{event: e, rank: c.rankOf(e)})
 		return
 	}
+	old := item.event
 	c.pipeline.discard(c.inFlight, old.Version)
 	c.waitingBytes -= len(old.Body)
 	// If the replaced event was a reminder, make the new event one too, unless its state differs or
@@ -146,94 +156,84 @@ func (c *pacer) add(e *alert.Event) {
 	if old.Reminder && e.State == old.State && e.Facts.Severity <= old.Facts.Severity {
 		e.Reminder = true
 	}
-	*old = *e
+	*item = pacerItem{event: e, rank: c.rankOf(e)}
 }
 
-// predecessor finds the last waiting item that has the same alert or the same pager key as e, and
-// returns that item's event. It returns nil if there is no such item, if the item is not an event,
-// or if no other version of e's alert is in flight.
-func (c *pacer) predecessor(e *alert.Event) *alert.Event {
+// predecessor returns the last waiting item of e's incident. It returns nil if there is none, or if
+// no other version of e's alert is in flight.
+func (c *pacer) predecessor(e *alert.Event) *pacerItem {
 	if entry, _ := c.inFlight.get(e.ID); entry.count < 2 { // avoids a search for each alert of a storm
 		return nil
 	}
-	for _, item := range slices.Backward(c.waiting) {
-		sameKey := item.event != nil && e.Key != "" && item.event.Key == e.Key
-		if item.id() == e.ID || sameKey {
-			return item.event
+	for i := range slices.Backward(c.waiting) {
+		if c.waiting[i].sharesIncident(e) {
+			return &c.waiting[i]
 		}
 	}
 	return nil
 }
 
-// fillBatch moves as many waiting items into b as one request can carry. If mayPost is false, it
-// moves only items that need no request. Like the reader's batches, b gets at most one version of
-// each alert. A poll result stays behind all items that were read before it.
+// fillBatch moves the waiting items that may be sent now into b. If mayPost is false, it moves only
+// items that need no request. Like the reader's batches, b gets at most one version of each alert.
 func (c *pacer) fillBatch(b *batch, mayPost bool) work {
 	b.reset(0)
 	b.corrections = c.corrections
 	c.corrections = nil
-	var next *alert.Event // the only event that may be posted; nil allows any
 	if mayPost && c.pipeline.policy.WithdrawsWaiting() {
 		c.dropWithdrawn()
 	}
-	if mayPost && c.pipeline.policy.IsPager() {
-		next = c.chooseNextEvent()
+	if mayPost {
+		c.chooseEvents(b)
 	}
 
 	w := work{batch: b}
-	w.result = c.moveWaiting(b, mayPost, next)
+	w.result = c.finishBatch(b)
 	if c.pipeline.policy.IsPager() {
 		w.laterResult = c.resultBehindPrecautions()
 	}
 	return w
 }
 
-// moveWaiting moves the waiting items that may be sent now into the batch. If the argument next is
-// not nil, no other event is moved. It returns the last poll result that no remaining item
-// precedes, or nil.
-func (c *pacer) moveWaiting(b *batch, mayPost bool, next *alert.Event) (result *pollResult) {
-	remaining := c.waiting[:0]
-	size := 0
-	seenAlerts := map[alert.ID]bool{}
-	for _, item := range c.waiting {
-		if item.event != nil && len(b.events) > 0 {
-			mayPost = mayPost && len(b.events) < c.pipeline.cfg.MaxBatchEvents &&
-				size+len(item.event.Body)+1 <= c.pipeline.cfg.MaxBatchBytes
+// finishBatch removes the chosen events from the waiting items, and moves the items that need no
+// request into the batch, unless an earlier item has the same alert. It returns the last poll result
+// that no remaining item precedes, or nil.
+func (c *pacer) finishBatch(b *batch) (result *pollResult) {
+	// Only the alerts of these items are tracked, because a map of all waiting alerts would be costly.
+	isBehindOther := map[alert.ID]bool{}
+	for i := range c.waiting {
+		if item := &c.waiting[i]; item.recordOnly != nil || item.parked != nil {
+			isBehindOther[item.id()] = false
 		}
-		mayGo := mayPost && (next == nil || item.event == next)
+	}
+
+	remaining := c.waiting[:0]
+	for _, item := range c.waiting {
+		mustWait, isTracked := isBehindOther[item.id()]
 		switch {
+		case item.choice == chosen:
+			c.waitingBytes -= len(item.event.Body)
 		case item.result != nil && len(remaining) == 0:
 			result = item.result
-			continue
-		case item.result != nil, seenAlerts[item.id()], item.event != nil && !mayGo,
-			item.parked != nil && len(b.parked) >= maxParkedPerBatch:
-			remaining = append(remaining, item)
-		case item.event != nil:
-			c.countRequests(item.event)
-			b.events = append(b.events, *item.event)
-			size += len(item.event.Body) + 1
-			c.waitingBytes -= len(item.event.Body)
-		case item.parked != nil:
+		case item.recordOnly != nil && !mustWait:
+			b.recordOnly = append(b.recordOnly, *item.recordOnly)
+		case item.parked != nil && !mustWait && len(b.parked) < maxParkedPerBatch:
 			b.parked = append(b.parked, *item.parked)
 			continue
 		default:
-			b.recordOnly = append(b.recordOnly, *item.recordOnly)
+			item.choice = undecided
+			remaining = append(remaining, item)
 		}
-		if item.result == nil {
-			seenAlerts[item.id()] = true
+		if isTracked && item.result == nil {
+			isBehindOther[item.id()] = true
 		}
 	}
 	clear(c.waiting[len(remaining):])
 	c.waiting = remaining
+	if len(remaining) == 0 {
+		c.order = order{} // releases the names
+	}
 	return result
 }
-
-// A pager accepts one event per request, and few requests. So it matters which waiting events are
-// still needed, and which is posted next.
-
-// maxRequestsPerSilencing keeps silencing events (resolves and acknowledges) from starving. While
-// one is waiting, at least one in every maxRequestsPerSilencing requests carries such an event.
-const maxRequestsPerSilencing = 5
 
 // dropWithdrawn removes the waiting events that the reader has withdrawn, because their alerts have
 // ended or are no longer selected.
@@ -245,55 +245,6 @@ func (c *pacer) dropWithdrawn() {
 		}
 		return gone
 	})
-}
-
-// chooseNextEvent returns the event to post next, or nil if none is waiting. Minor updates and
-// resends come after other events. Resolves and acknowledges come last, within the limit of
-// maxRequestsPerSilencing. An event never overtakes another with the same key, by which the pager
-// identifies the incident.
-func (c *pacer) chooseNextEvent() *alert.Event {
-	first := func(matches func(*alert.Event) bool) *alert.Event {
-		if i := slices.IndexFunc(c.waiting, func(i pacerItem) bool {
-			return i.event != nil && matches(i.event)
-		}); i >= 0 {
-			return c.waiting[i].event
-		}
-		return nil
-	}
-	firstOfKey := func(e *alert.Event) *alert.Event {
-		return first(func(o *alert.Event) bool { return o.ID == e.ID || e.Key != "" && o.Key == e.Key })
-	}
-
-	silencing := cmp.Or(
-		first(func(e *alert.Event) bool { return c.silences(e) && !c.isPrecaution(e) }),
-		first(c.silences),
-	)
-	other := cmp.Or(
-		first(func(e *alert.Event) bool {
-			return !e.Minor && !c.silences(e) && !c.isResend(e)
-		}),
-		first(func(e *alert.Event) bool { return !c.silences(e) }),
-	)
-	switch {
-	case silencing == nil && other == nil:
-		return nil
-	case silencing == nil:
-		c.requestsSinceSilencing = 0
-	case other == nil, c.requestsSinceSilencing+requestsFor(other) >= maxRequestsPerSilencing:
-		return firstOfKey(silencing)
-	}
-	return firstOfKey(other)
-}
-
-// silences reports whether e only resolves or acknowledges an incident.
-func (c *pacer) silences(e *alert.Event) bool {
-	return e.State >= alert.StateAcknowledged && c.pipeline.policy.Silences(e, c.pipeline.known(e.ID))
-}
-
-// isResend reports whether e only repeats a version that the destination was sent before.
-func (c *pacer) isResend(e *alert.Event) bool {
-	last := c.pipeline.known(e.ID).Last
-	return last.NeedsResend() && last.LastModified == e.LastModified
 }
 
 // isPrecaution reports whether e ends an alert that is not known to be open at the destination.
@@ -314,21 +265,4 @@ func (c *pacer) resultBehindPrecautions() (last *pollResult) {
 		}
 	}
 	return last
-}
-
-// countRequests updates requestsSinceSilencing for an event that goes to the sender.
-func (c *pacer) countRequests(e *alert.Event) {
-	c.requestsSinceSilencing += requestsFor(e)
-	if c.silences(e) {
-		c.requestsSinceSilencing = 0
-	}
-}
-
-// requestsFor returns how many requests e may need. An acknowledge may first need a request that
-// opens the incident.
-func requestsFor(e *alert.Event) int {
-	if e.State == alert.StateAcknowledged {
-		return 2
-	}
-	return 1
 }

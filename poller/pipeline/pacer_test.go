@@ -34,7 +34,7 @@ func withPace(t *testing.T, perMinute int, body publisher.BodyFormat, f func(r *
 		defer h.dest.Close()
 		r := newRig(t, func(c *Config) { c.LifeCycle.NoTestEvents, c.ReconcileInterval = true, 0 })
 		if h.dest.OneEventPerRequest() {
-			r.cfg.MaxBatchEvents = 1
+			r.inFlightLimit = h.dest.InFlightLimit
 		}
 		r.sink, r.real, r.pace = h.dest, &ticketEncoder{}, h.dest.Pace()
 		r.begin()
@@ -109,7 +109,10 @@ func TestThePaceHidesNoOutageAndNoRefusedAlert(t *testing.T) {
 // The commit of a spared close would otherwise replace the mark which says that the destination may have the reopened alert.
 func TestAPacedBatchHasOneVersionOfAnAlert(t *testing.T) {
 	spared, reopened := alert.Version{ID: id(0), LastModified: 1, State: alert.StateClosed}, alert.Version{ID: id(0), LastModified: 2}
-	c := &pacer{pipeline: &Pipeline{cfg: Defaults()}, waiting: []pacerItem{{recordOnly: new(asSent(spared))}, {event: &alert.Event{Version: reopened}}}}
+	c := &pacer{pipeline: &Pipeline{cfg: Defaults()}, waiting: []pacerItem{
+		{recordOnly: new(asSent(spared))},
+		{event: &alert.Event{Version: reopened}, rank: rank{lastTurn: new(0)}},
+	}}
 	for _, want := range [][2]int{{1, 0}, {0, 1}} {
 		if b := c.fillBatch(&batch{}, true).batch; [2]int{len(b.recordOnly), len(b.events)} != want {
 			t.Errorf("got %d versions to record and %d events, want %v", len(b.recordOnly), len(b.events), want)

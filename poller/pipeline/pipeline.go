@@ -175,6 +175,12 @@ type Deps struct {
 	Mutes func() Mutes
 	// Pace is the rate limiter that the Sink obeys, or nil if there is no limit.
 	Pace *retry.RateLimiter
+	// InFlightLimit is set if each event needs a request of its own. It returns how many of these
+	// requests the Sink would now send at the same time. It must be safe for concurrent use.
+	InFlightLimit func() int
+	// CountFitting returns how many of the first events fit into one request, at least one. It must
+	// be safe for concurrent use. If it is nil, only the limits in Config apply.
+	CountFitting func([]alert.Event) int
 	// Shared and Sharing say with which other pipelines this one shares its queries to SCOM. If
 	// Shared is nil, it shares none.
 	Shared  *Shared
@@ -219,6 +225,8 @@ type Pipeline struct {
 	sharing      share.Config
 	firing       *firingCache // nil unless the destination needs its alerts refreshed
 
+	inFlightLimit    func() int
+	countFitting     func([]alert.Event) int
 	mayCloseBack     func(alert.ID) bool
 	connection       func() (failure ledger.Fault, connects bool)
 	onRecovery       func()
@@ -247,6 +255,8 @@ func New(cfg Config, deps Deps) *Pipeline {
 		cfg:            cfg,
 		policy:         cfg.Policy(deps.Encoder),
 		pace:           deps.Pace,
+		inFlightLimit:  deps.InFlightLimit,
+		countFitting:   deps.CountFitting,
 		source:         deps.Source,
 		sink:           deps.Sink,
 		ledger:         deps.Ledger,
@@ -276,7 +286,7 @@ func New(cfg Config, deps Deps) *Pipeline {
 	if !p.policy.GetsPrecautions() {
 		p.cfg.InitialLookback = 0 // reading earlier changes would add only the closes of alerts never sent
 	}
-	if p.policy.WithdrawsWaiting() { // each event is checked again just before its request
+	if p.policy.WithdrawsWaiting() && p.inFlightLimit == nil { // each event is checked again just before its request
 		p.cfg.MaxBatchEvents = 1
 	}
 	p.draining, p.drain = context.WithCancel(context.Background())
@@ -407,7 +417,7 @@ func (p *Pipeline) ConfirmVanished() {
 type term struct {
 	reader *reader
 	sender *sender
-	pacer  *pacer // nil unless Deps.Pace is set or Policy.WithdrawsWaiting holds
+	pacer  *pacer // nil unless Pipeline.hasPacer
 }
 
 func newTerm(p *Pipeline) *term {
@@ -416,12 +426,18 @@ func newTerm(p *Pipeline) *term {
 	workQueue := newQueue()
 	readGate := newGate()
 	t := &term{reader: newReader(p, scomClock, versions, workQueue, readGate)}
-	if p.pace != nil || p.policy.WithdrawsWaiting() {
+	if p.hasPacer() {
 		t.pacer = newPacer(p, workQueue, versions)
 		workQueue = t.pacer.out
 	}
 	t.sender = newSender(p, scomClock, versions, workQueue, readGate)
 	return t
+}
+
+// hasPacer reports whether events may have to queue. Any other destination takes a storm about as
+// fast as SCOM returns it, so a pacer would only slow it down.
+func (p *Pipeline) hasPacer() bool {
+	return p.pace != nil || p.inFlightLimit != nil || p.policy.WithdrawsWaiting()
 }
 
 // TrySCOM ends the backoff after a failed query to SCOM, so that the next query is sent at once. It

@@ -97,7 +97,7 @@ func newReader(p *Pipeline, c *clock, f *inFlight, q *queue, g *gate) *reader {
 	}
 
 	r.lookups.callDone = make(chan struct{}, 1)
-	r.reminders = newReminders(cfg)
+	r.reminders = newReminders(p)
 	r.rereads.idsPerQuery = retry.NewQuerySize(alert.MaxQueryIDs)
 	r.member = share.NewMember(&p.shared.budget, p.sharing, sharedReader{Source: p.source, pipeline: p, queue: q})
 	if !p.cfg.SendRepeatCounts {

@@ -65,8 +65,8 @@ func (r *reader) collectFacts(row *row, body []byte) alert.Facts {
 	return facts
 }
 
-// annotateEvent sets the fields of a new event that the sender and the pacer (its rate-limiting
-// queue) need. requested is true if an operator has requested the event with the send command.
+// annotateEvent sets the fields of a new event that the sender and the pacer (its queue)
+// need. requested is true if an operator has requested the event with the send command.
 func (r *reader) annotateEvent(event *alert.Event, row *row, requested bool) {
 	policy := &r.pipeline.policy
 	event.Reminder = row.decision.Reminder.IsSent()
@@ -83,7 +83,9 @@ func (r *reader) annotateEvent(event *alert.Event, row *row, requested bool) {
 		event.Requested = requested
 		event.Batch = r.batcher.currentSeq()
 	}
-	if policy.IsPager() {
+	if r.pipeline.hasPacer() {
+		event.Facts.Name = cmp.Or(event.Facts.Name, row.Name) // names take turns, even without a Record
+		event.Released = !policy.IsOpen(row.known.Last) && r.query.mutes.hasReleased(row.Alert)
 		identity := cmp.Or(row.watch.sentOrZero().identity, r.pipeline.encoder.Identity(row.Alert))
 		event.Key = r.pipeline.encoder.Key(identity)
 	}

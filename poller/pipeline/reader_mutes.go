@@ -104,6 +104,11 @@ func (m *muteView) covering(a *alert.Alert) alert.MutePeriod {
 	return alert.MutePeriod{}
 }
 
+// hasReleased reports whether the alert's last change precedes the end of a mute that has covered it.
+func (m *muteView) hasReleased(a *alert.Alert) bool {
+	return m.mutes != nil && m.changeTime(a).Before(m.lastPeriod(a, m.now).End)
+}
+
 // dropsRuleAlert reports whether a pager's alert comes from a rule that last failed during a mute with
 // AtEnd "monitors". The alert's last change stands in for the time of its last repeat, which SCOM
 // does not return.

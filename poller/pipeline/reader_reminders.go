@@ -63,12 +63,17 @@ type pendingReminder struct {
 
 // newReminders chooses a quota that leaves at least half of the destination's rate limit to other
 // events.
-func newReminders(cfg Config) reminders {
+func newReminders(p *Pipeline) reminders {
+	cfg := p.cfg
+	eventsPerRequest := cfg.MaxBatchEvents
+	if p.inFlightLimit != nil {
+		eventsPerRequest = 1
+	}
 	c := reminders{quota: maxRemindersPerPeriod, period: minReminderPeriod}
 	if cfg.RequestsPerMinute > 0 {
 		spacing := 2 * time.Minute / time.Duration(cfg.RequestsPerMinute)
 		c.period = max(c.period, spacing)
-		c.quota = min(c.quota, int(c.period/spacing)*cfg.MaxBatchEvents)
+		c.quota = min(c.quota, int(c.period/spacing)*eventsPerRequest)
 	}
 	c.quotaLeft = c.quota
 	return c

@@ -45,6 +45,10 @@ type rig struct {
 	pace    *retry.RateLimiter
 	lookups *fakeWorkflows // nil: the Filter needs none
 	stop    func() error   // ends the term and returns what Run did
+
+	inFlightLimit func() int
+	countFitting  func([]alert.Event) int
+	mutes         func() Mutes
 }
 
 func newRig(t *testing.T, change func(*Config)) *rig {
@@ -68,6 +72,7 @@ func (r *rig) begin() {
 	deps := Deps{
 		Source: r.scom, Sink: sink, Ledger: r.state.ledger(), Encoder: enc, Rand: seeded.Float64(1), IsEcho: r.echo, Alarms: r.alarms, SendRequests: r.orders,
 		Pace: r.pace, Log: hclog.New(&hclog.LoggerOptions{Output: &r.log}), Shared: r.shared, Sharing: r.sharing,
+		InFlightLimit: r.inFlightLimit, CountFitting: r.countFitting, Mutes: r.mutes,
 	}
 	if r.lookups != nil {
 		deps.WorkflowNeeds, deps.Workflows, deps.StrictFilter = alert.WorkflowNeeds{Filter: alert.NeedRule},

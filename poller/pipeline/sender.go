@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -74,10 +75,14 @@ func newSender(p *Pipeline, scomClock *clock, versions *inFlight, workQueue *que
 		gate:     readGate,
 		counters: p.metrics.rowCounters(p.cfg.Stream),
 	}
+	maxRetried := p.cfg.MaxBatchEvents
+	if p.policy.WithdrawsWaiting() { // post checks only a single event for its withdrawal
+		maxRetried = 1
+	}
 	s.retryQueue = rejections.New(rejections.Config{
 		LowerBackoff:      p.cfg.LowerBackoff,
 		UpperBackoff:      p.cfg.UpperBackoff,
-		MaxBatchEvents:    p.cfg.MaxBatchEvents,
+		MaxBatchEvents:    maxRetried,
 		Random:            p.rand,
 		IsRejectionProven: func(r alert.Rejection) bool { return p.sink.IsRejectionProven(r) },
 		Replaces:          p.policy.Replaces,
@@ -281,6 +286,12 @@ type postAttempt struct {
 // postNext posts the events, or only the oldest one during an outage. Rejected events go to the
 // retry queue.
 func (s *sender) postNext(ctx context.Context, events []alert.Event) (postAttempt, error) {
+	if len(events) > 1 && s.pipeline.policy.WithdrawsWaiting() {
+		events = slices.DeleteFunc(events, func(e alert.Event) bool { return s.dropIfNeedless(&e) })
+		if len(events) == 0 {
+			return postAttempt{}, nil
+		}
+	}
 	posted := s.selectNextPost(events)
 	pending, delivery := s.post(ctx, posted)
 	if len(pending)+len(delivery.Rejections) > 0 {
@@ -295,6 +306,10 @@ func (s *sender) postNext(ctx context.Context, events []alert.Event) (postAttemp
 	}
 	if len(delivery.Rejections) > 0 {
 		s.reportRetrying()
+	}
+	// A pager that has accepted a page along with the failed ones does not reject all pages.
+	if len(pending)+len(delivery.Rejections) > 0 {
+		s.endPageFaultIfAccepted(posted, delivery)
 	}
 	return postAttempt{
 		remaining: append(pending, events[len(posted):]...),

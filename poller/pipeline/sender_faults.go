@@ -94,6 +94,15 @@ func (s *sender) endPageFault(accepted *alert.Event) {
 	}
 }
 
+// endPageFaultIfAccepted calls endPageFault for each accepted event of a post.
+func (s *sender) endPageFaultIfAccepted(posted []alert.Event, delivery alert.Delivery) {
+	for i, result := range delivery.Results {
+		if result == alert.EventAccepted {
+			s.endPageFault(&posted[i])
+		}
+	}
+}
+
 // endPostFault ends the fault of the posts, if there is one, and schedules its report.
 func (s *sender) endPostFault() {
 	live := &s.pipeline.live

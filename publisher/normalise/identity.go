@@ -148,8 +148,7 @@ func (n *Normaliser) Identity(a *alert.Alert) string {
 }
 
 // Key returns a text that is equal for the identities of alerts that may share a key at the
-// destination. It is empty if the key is made of the id. Call it only for PagerDuty, or for a
-// webhook that pages people.
+// destination. It is empty if the key is made of the id.
 func (n *Normaliser) Key(identity string) string {
 	if n.cfg.Shape == ListedShape && !n.keys.byID {
 		return "any" // the key is not extracted from the event, so all events keep their order

@@ -154,10 +154,6 @@ func (c *clientSet) hasChangedSecret() bool {
 	return false
 }
 
-// maxSingleEventBatch is the most events in a batch for a destination that needs one request for
-// each event. It is small because the delivery of a batch is committed only as a whole.
-const maxSingleEventBatch = 10
-
 // newPipelineSpec creates the spec for a destination. If this node cannot use the destination, the
 // reason is stored in the spec's field fault. It is not returned as an error, because the other
 // destinations must keep running.
@@ -184,13 +180,12 @@ func newPipelineSpec(r *Runner, cfg *settings.Cluster, d settings.Destination, p
 	}
 
 	spec.pollerConfig = PipelineConfig(cfg, d, spec.destClient.Capacity())
+	// With a rate limit, a batch must fit into one request, or into those that are sent at once. Its
+	// delivery is then committed before the pipeline waits for the rate limit again.
 	if spec.destClient.OneEventPerRequest() {
-		spec.pollerConfig.MaxBatchEvents = min(spec.pollerConfig.MaxBatchEvents, maxSingleEventBatch)
-	}
-	// With a rate limit, a batch must fit into one request. Its delivery is then committed before
-	// the pipeline waits for the rate limit again.
-	if limit := spec.destClient.MaxEvents(); limit > 0 && spec.destClient.Pace() != nil {
-		spec.pollerConfig.MaxBatchEvents = min(spec.pollerConfig.MaxBatchEvents, limit)
+		spec.pollerConfig.MaxBatchEvents = min(spec.pollerConfig.MaxBatchEvents, publisher.MaxInFlight)
+	} else if spec.destClient.Pace() != nil {
+		spec.pollerConfig.MaxBatchEvents = min(spec.pollerConfig.MaxBatchEvents, spec.destClient.MaxEvents())
 	}
 	return spec, nil
 }

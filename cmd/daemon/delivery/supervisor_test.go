@@ -20,13 +20,15 @@ import (
 // slowAnswer is how long a slow webhook takes for a request.
 const slowAnswer = 3 * time.Second
 
-// slowBacklog gives the webhook ten alerts to take slowly, and returns when its second request has just begun.
+// slowBacklog gives the webhook a backlog to take slowly, and returns when its second batch has just begun.
 func (s *site) slowBacklog() {
 	s.pass(10 * time.Second)
 	s.hook.SetFaults(publishertest.Faults{Delay: slowAnswer})
 	requests := s.hook.Counts().Requests
-	s.group.RaiseAll(make([]scomtest.Alert, 10))
-	s.await("the second request", func() bool { return s.hook.Counts().Requests == requests+2 })
+	s.group.RaiseAll(make([]scomtest.Alert, 60))
+	s.await("the first batch", func() bool { return s.hook.Counts().Requests > requests })
+	requests = s.hook.Counts().Requests
+	s.await("the second batch", func() bool { return s.hook.Counts().Requests > requests })
 }
 
 // delayAtLAM raises an alert, and returns when the LAM has it.

@@ -115,6 +115,11 @@ func (s *supervisor) initPipeline(w *worker, clients *clientSet) error {
 		OrphanedAlarms: func() []string { return r.orphanedAlarms(clients, spec) },
 		Connection:     spec.connection,
 	}
+	if spec.destClient.OneEventPerRequest() {
+		deps.InFlightLimit = spec.destClient.InFlightLimit
+	} else {
+		deps.CountFitting = spec.destClient.CountFitting
+	}
 	if encoder.earlyNormaliser.NeedsOnlyATitleToClose() {
 		deps.FindTitles = r.Recorder.Titles
 	}
