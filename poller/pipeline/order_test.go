@@ -89,15 +89,13 @@ func TestAlertNamesTakeTurns(t *testing.T) {
 }
 
 func TestANewAlertOvertakesThoseThatAMuteReleases(t *testing.T) {
-	var mutes fakeMutes
-	atEachQueue(t, func(r *rig) {
-		mutes = fakeMutes{until: time.Now().Add(2 * time.Minute)}
-		r.mutes = func() Mutes { return mutes }
-	}, func(t *testing.T, r *rig) {
+	atEachQueue(t, func(r *rig) { r.mutes.set("all", time.Hour) }, func(t *testing.T, r *rig) {
 		for n := range 200 {
 			r.raiseNamed(n, n+1, strconv.Itoa(n), alert.Error)
 		}
-		r.pass(time.Until(mutes.until) + 5*time.Second)
+		r.pass(time.Minute)
+		r.mutes.set("all", 0)
+		r.pass(5 * time.Second)
 		r.raiseNamed(500, 501, "database", alert.Error)
 		r.raiseNamed(501, 502, "disk", alert.Warning)
 		r.pass(2 * time.Second)

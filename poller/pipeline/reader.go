@@ -46,6 +46,7 @@ type reader struct {
 	reminders    reminders       // schedules the repeated sending of alerts whose fault lasts
 	lookups      lookups         // pending fetches of the rules and monitors of alerts
 	newBaselines newBaselines    // baselines that are not committed yet
+	handledMutes muteSnapshot    // the mutes as applyMuteChanges last saw them
 	lastDataLoss alert.Millis    // Ledger.LastDataLoss, converted to SCOM's clock
 	// keptEarlierDecision is true if a row was skipped because SCOM's list of computers was
 	// unavailable (see keepsEarlierDecision). A reconcile must evaluate that row later.
@@ -103,6 +104,7 @@ func newReader(p *Pipeline, c *clock, f *inFlight, q *queue, g *gate) *reader {
 	if !p.cfg.SendRepeatCounts {
 		r.repeats = newRepeatDetector(!pos.Started)
 	}
+	r.handledMutes = p.snapshotMutes()
 	r.reconciler = newReconciler(p, r.log, f, r.window.Position(), r.window.EarliestRead())
 	return r
 }
@@ -158,6 +160,7 @@ func (r *reader) step(ctx context.Context) (pause time.Duration) {
 		return 0
 	}
 
+	r.applyMuteChanges()
 	proposal := r.reconciler.proposal(r.upToDate())
 	proposal.AgreedAt = start
 	if r.inStep {

@@ -23,26 +23,91 @@ type Mutes interface {
 	// NextChange returns the first time after t at which a mute of alerts begins or ends, or zero
 	// if there is none.
 	NextChange(t time.Time) time.Time
+	// LastEnds returns, by ID, the end of each mute's last period that had begun by t. It leaves out
+	// mutes of alarms, and mutes that had not begun.
+	LastEnds(t time.Time) map[string]time.Time
 }
 
 // timeConversionError is the maximum error of a time from SCOM, such as that of a close, after its
 // conversion to this node's clock.
 const timeConversionError = decide.MaxClockError + time.Second
 
-// muteStamp detects changes of the mutes: two stamps differ if a mute was added, has begun or has
-// ended between them. It is the zero value if there are no mutes.
-type muteStamp struct {
+// muteSnapshot is the state of the mutes at one time. It is the zero value if there are no mutes.
+type muteSnapshot struct {
 	mutes      Mutes
-	nextChange alert.Millis // when a mute next begins or ends
+	takenAt    time.Time
+	nextChange time.Time            // when a mute next begins or ends; zero if none does
+	ends       map[string]time.Time // see Mutes.LastEnds
 }
 
-// muteStamp returns the stamp of the current mutes.
-func (p *Pipeline) muteStamp() muteStamp {
+// snapshotMutes returns the current state of the mutes.
+func (p *Pipeline) snapshotMutes() muteSnapshot {
 	mutes := p.alertMutes()
 	if mutes == nil {
-		return muteStamp{}
+		return muteSnapshot{}
 	}
-	return muteStamp{mutes: mutes, nextChange: alert.MillisOf(mutes.NextChange(time.Now()))}
+	now := time.Now()
+	return muteSnapshot{mutes: mutes, takenAt: now, nextChange: mutes.NextChange(now), ends: mutes.LastEnds(now)}
+}
+
+// isCurrent reports whether no mute has been edited, has begun or has ended since the snapshot.
+func (s *muteSnapshot) isCurrent(mutes Mutes) bool {
+	isChangeDue := !s.nextChange.IsZero() && !time.Now().Before(s.nextChange)
+	return mutes == s.mutes && !isChangeDue
+}
+
+func (s *muteSnapshot) isActive(id string) bool { return s.ends[id].After(s.takenAt) }
+
+// changesSince reports whether any mute has begun, and whether any has ended, since the earlier
+// snapshot. A mute can do both between two snapshots.
+func (s *muteSnapshot) changesSince(earlier *muteSnapshot) (begun, ended bool) {
+	for id := range earlier.ends {
+		if earlier.isActive(id) && !s.isActive(id) {
+			ended = true
+		}
+	}
+	for id, end := range s.ends {
+		switch {
+		case end.Equal(earlier.ends[id]):
+		case s.isActive(id):
+			begun = true
+		default:
+			ended = true
+		}
+	}
+	return begun, ended
+}
+
+// applyMuteChanges schedules the queries that the changes of the mutes since its last call need.
+func (r *reader) applyMuteChanges() {
+	if r.handledMutes.isCurrent(r.pipeline.alertMutes()) {
+		return
+	}
+	current := r.pipeline.snapshotMutes()
+	begun, ended := current.changesSince(&r.handledMutes)
+	r.handledMutes = current
+	if ended { // only a pass finds the withheld alerts
+		r.reconciler.requireAnotherPass()
+	}
+	if begun && r.pipeline.policy.WithdrawsWaiting() {
+		r.rereadQueuedAlerts()
+	}
+}
+
+// rereadQueuedAlerts schedules a query by ID for each open alert that has a queued event, so that a
+// new mute can withdraw the event.
+func (r *reader) rereadQueuedAlerts() {
+	now := time.Now()
+	for _, change := range r.pipeline.Waiting() {
+		if r.pipeline.policy.IsEndState(change.State) {
+			continue
+		}
+		r.watched.edit(change.ID, func(w *watch) {
+			if w.reread == nil || w.reread.is(rereadQueuedEvent) {
+				r.rereads.put(w, reread{cause: rereadForNewMute, version: change.Version, lastSeen: now, dueAt: now})
+			}
+		})
+	}
 }
 
 // alertMutes returns the destination's mutes. It returns nil for a pipeline of SCOM's events,

@@ -48,7 +48,6 @@ type reconciler struct {
 	parts            []window.Part   // time ranges of the open alerts; several if one response cannot hold all
 	idsPerQuery      retry.QuerySize // how many alerts a query by ID requests
 	handledMerge     time.Time       // time of the last merge of two nodes' states that was handled
-	handledMutes     muteStamp       // state of the mutes when they last triggered a pass
 	lastPassAt       time.Time       // when the last pass began
 	hasCompletedPass bool            // a pass of this pipeline has compared everything
 	// passRequired is set if the destination may be missing changes that only a pass finds. Until a
@@ -70,6 +69,7 @@ type reconcilePass struct {
 	unqueryable      []alert.ID            // alerts for which the query by ID keeps failing
 	incomplete       bool                  // a part, or the remaining queries by ID, were skipped
 	groupMissing     bool                  // SCOM did not find one of the configured groups
+	needsAnother     bool                  // the next pass must follow at once
 
 	gap      window.Span  // time range of the parts that were skipped since the last response
 	gapFault *alert.Fault // why they were skipped; nil if none were
@@ -138,10 +138,11 @@ func newReconciler(
 	// Require a pass if polls may never return some alerts. An alert that is flagged for a resend,
 	// or was waiting for its rule to be looked up, may be much older than the cursor. And if the
 	// first read was interrupted, this pipeline's polls do not look as far back as the previous
-	// pipeline's.
+	// pipeline's. A mute may have ended while no node was leading.
+	hasMutes := p.alertMutes() != nil
 	mayHaveAwaitedLookup := pos.Started && p.workflowNeeds != alert.WorkflowNeeds{}
 	firstReadUnfinished := !pos.Started && openCount > 0
-	if mayHaveAwaitedLookup || firstReadUnfinished || hasUnreadResend || p.ledger.Flags().NewFilter {
+	if mayHaveAwaitedLookup || firstReadUnfinished || hasUnreadResend || hasMutes || p.ledger.Flags().NewFilter {
 		c.requirePass()
 	}
 	return c
@@ -152,6 +153,17 @@ func newReconciler(
 func (c *reconciler) requirePass() {
 	c.pass = nil
 	c.nextQueryAt = time.Now()
+	c.passRequired = true
+}
+
+// requireAnotherPass is like requirePass, but lets a running pass finish first. Otherwise frequent
+// calls would keep every pass from reaching its last alerts.
+func (c *reconciler) requireAnotherPass() {
+	if c.pass == nil {
+		c.requirePass()
+		return
+	}
+	c.pass.needsAnother = true
 	c.passRequired = true
 }
 
@@ -176,12 +188,6 @@ func (c *reconciler) proposal(upToDate bool) share.Proposal {
 	mapChanged := c.pipeline.hasNewMarks.CompareAndSwap(true, false) || !lastMerge.Equal(c.handledMerge)
 	if mapChanged && c.pipeline.cfg.Stream == StreamAlerts {
 		c.handledMerge = lastMerge
-		c.requirePass()
-	}
-	// When a mute ends, a pass must send the withheld alerts, even if no node was leading then.
-	// When a mute starts, a pass must cancel the events that are queued for a pager.
-	if stamp := c.pipeline.muteStamp(); stamp != c.handledMutes {
-		c.handledMutes = stamp
 		c.requirePass()
 	}
 	// Run a pass before another pipeline closes alerts that it has just found missing from SCOM.
@@ -297,6 +303,9 @@ func (c *reconciler) finishPass(p *reconcilePass) {
 	}
 	if next := p.startedAt.Add(interval); next.After(c.nextQueryAt) {
 		c.nextQueryAt = next
+	}
+	if p.needsAnother {
+		c.requirePass()
 	}
 }
 

@@ -48,6 +48,7 @@ const (
 	rereadInMaintenance                           // the alert is filtered out while in maintenance mode
 	rereadAfterLongLookup                         // the alert waits for its rule or monitor until the Filter can decide
 	rereadQueuedEvent                             // the alert's queued event must be canceled if maintenance mode begins
+	rereadForNewMute                              // the alert's queued event must be canceled if a new mute covers it
 	rereadForReminder                             // a reminder is due
 	rereadDeferredEnd                             // a resolve or close waits until the pager's queue is shorter
 )

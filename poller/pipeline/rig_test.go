@@ -48,7 +48,7 @@ type rig struct {
 
 	inFlightLimit func() int
 	countFitting  func([]alert.Event) int
-	mutes         func() Mutes
+	mutes         muteStore
 }
 
 func newRig(t *testing.T, change func(*Config)) *rig {
@@ -72,7 +72,7 @@ func (r *rig) begin() {
 	deps := Deps{
 		Source: r.scom, Sink: sink, Ledger: r.state.ledger(), Encoder: enc, Rand: seeded.Float64(1), IsEcho: r.echo, Alarms: r.alarms, SendRequests: r.orders,
 		Pace: r.pace, Log: hclog.New(&hclog.LoggerOptions{Output: &r.log}), Shared: r.shared, Sharing: r.sharing,
-		InFlightLimit: r.inFlightLimit, CountFitting: r.countFitting, Mutes: r.mutes,
+		InFlightLimit: r.inFlightLimit, CountFitting: r.countFitting, Mutes: r.mutes.get,
 	}
 	if r.lookups != nil {
 		deps.WorkflowNeeds, deps.Workflows, deps.StrictFilter = alert.WorkflowNeeds{Filter: alert.NeedRule},
