@@ -66,7 +66,7 @@ func broken() v1.Status {
 		Do:   "start the LAM, or the web server in front of it; nothing is lost meanwhile: SCOM keeps the alerts",
 	}
 	s.Totals.Parked = 27
-	s.Destinations = only(v1.ConditionFailing, "Down", "at least 412 waiting · oldest 11 min")
+	s.Destinations = only(v1.ConditionFailing, "Down", "412 waiting, and more may be in SCOM · oldest 11 min")
 	p := &s.Pipelines[0]
 	p.LagSeconds, p.Parked, p.Phase, p.Progress = 673, 2, "waiting for the LAM", "412 alerts in hand"
 	p.LastError = "LAM moog1: HTTP 502 Bad Gateway from https://moog1.contoso.com/events/scom_lam_contoso; trying again in 42 s"

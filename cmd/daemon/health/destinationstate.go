@@ -200,7 +200,7 @@ func (p destinationProgress) backlogText() string {
 	case p.waiting == 0:
 		return "nothing waiting"
 	case p.moreWaiting:
-		return "at least " + human.Number(p.waiting) + " waiting · oldest " + human.Duration(p.lag)
+		return human.Number(p.waiting) + " waiting, and more may be in SCOM · oldest " + human.Duration(p.lag)
 	}
 	return human.Number(p.waiting) + " waiting · oldest " + human.Duration(p.lag)
 }

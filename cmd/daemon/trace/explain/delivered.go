@@ -115,6 +115,10 @@ func (s *alertTrace) explainLateness(e *record.Entry) (why, advice string) {
 	switch began := s.found.Coverage.Since; {
 	case why != "", e.NoWorkflow:
 		return why, ""
+	case e.ReadAt != 0 && e.At.Sub(e.ReadAt) >= e.Delay/2:
+		return fmt.Sprintf("It was read at %s, and waited %s in this destination's queue.",
+				s.formatTime(e.ReadAt), human.Duration(min(e.At.Sub(e.ReadAt), e.Delay))),
+			"compare the number of alerts at that time with `MaxRequestsPerMinute`, and check how fast the destination responds."
 	case e.LastModified.Time().Before(began):
 		return "It changed before the record begins, at " + s.formatTime(alert.MillisOf(began)) + ".", ""
 	case e.Lateness >= e.Delay/2:

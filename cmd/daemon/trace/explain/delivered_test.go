@@ -35,3 +35,15 @@ func TestAnOutageExplainsADelayOnlyIfTheDestinationExisted(t *testing.T) {
 		}
 	}
 }
+
+func TestTheQueueExplainsADelayAfterTheAlertWasRead(t *testing.T) {
+	now := time.Now()
+	for readAgo, wantQueue := range map[time.Duration]bool{7 * time.Minute: true, time.Second: false} {
+		sent := receipt(now.Add(-8 * time.Minute))
+		sent.At, sent.Delay, sent.ReadAt = alert.MillisOf(now), 8*time.Minute, alert.MillisOf(now.Add(-readAgo))
+		why := answerFor(t, oneLAM(), v1.TraceQuery{Text: "sql07"}, recordOf(t, sent)).Alerts[0].Why
+		if strings.Contains(why, "in this destination's queue") != wantQueue {
+			t.Errorf("read %v ago: got %q", readAgo, why)
+		}
+	}
+}
