@@ -32,6 +32,8 @@ type Pipeline struct {
 	// OnHold counts the new alerts that wait out the destination's setting HoldSeconds, in case
 	// they close by themselves. They are not in Flow.Waiting.
 	OnHold int `json:"onHold,omitempty"`
+	// Summaries stand for the alerts of storms, and of monitors that keep returning.
+	Summaries []Summary `json:"summaries,omitempty"`
 	// Retrying counts the alerts that the destination has rejected and that are still retried.
 	Retrying int `json:"retrying,omitempty"`
 	// LastAlert is like LastSent, but ignores the connector's own heartbeats and alarms.
@@ -81,4 +83,11 @@ type Flow struct {
 type Step struct {
 	Count     uint64  `json:"count"`
 	PerMinute float64 `json:"perMinute"` // over the last minute
+}
+
+// Summary is an alert that the connector makes, and that stands for alerts that it holds back.
+type Summary struct {
+	Alert string `json:"alert"` // its ID
+	Title string `json:"title"`
+	Held  int    `json:"held"` // the open alerts that it holds now
 }

@@ -16,7 +16,7 @@ func (f *codec) mapChanges(x *Commit) {
 	f.bool(&x.Overwrites)
 	f.lasts(&x.Sent)
 	f.lasts(&x.Handled)
-	codeList(f, &x.Baselines, len(alert.ID{})+5, (*codec).baseline)
+	codeList(f, &x.Baselines, len(alert.ID{})+6, (*codec).baseline)
 }
 
 // maxEntryBytes is the longest encoding of a ledger.Last, and of a ledger.BaselineUpdate.
@@ -61,6 +61,7 @@ func (f *codec) baseline(x *ledger.BaselineUpdate) {
 	codeUnsigned(f, &x.Kind)
 	codeUnsigned(f, &x.Severity)
 	f.byte(&x.Repeats)
+	codeUnsigned(f, &x.HeldBy)
 	f.millis(&x.RepeatedAt, &x.ExpiresAt)
 	if f.in != nil && !isValidBaseline(&x.Baseline) {
 		f.in.fail(errNumber)
@@ -89,6 +90,18 @@ func (f *codec) flags(x *ledger.Flags) {
 		codeUnsigned(f, &fault.Settings)
 	}
 	f.id(&x.Faults.Page.OnlyAlert)
+	codeList(f, &x.Summaries, minSummaryBytes, (*codec).summary)
+}
+
+const minSummaryBytes = 8
+
+func (f *codec) summary(x *ledger.Summary) {
+	codeUnsigned(f, &x.Number)
+	f.number(&x.Kind)
+	f.bool(&x.Flaps)
+	f.string(&x.TemplateJSON)
+	f.size(&x.Held, &x.HeldAtOpening)
+	f.millis(&x.BeganAt, &x.AdmitsUntil)
 }
 
 func (f *codec) flagEdit(x **ledger.FlagEdit) {

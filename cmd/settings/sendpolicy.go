@@ -15,6 +15,7 @@ type SendPolicy struct {
 	Changes              decide.Changes
 	FirstStart           string // "open", "now"
 	SendRepeatCounts     bool
+	SummariseAfter       int           // 0: no summaries
 	MaxRequestsPerMinute int           // 0: no limit
 	HoldSeconds          time.Duration //nolint:staticcheck // named as the key
 
@@ -33,6 +34,9 @@ const (
 	maxHold = 15 * time.Minute
 	// maxRequestRate is the most requests per minute that can still be spread evenly.
 	maxRequestRate = 60_000
+
+	defaultSummariseAfter = 10
+	maxSummariseAfter     = 100
 )
 
 func (e *DestinationEntry) sendingKeys() []key {
@@ -41,19 +45,41 @@ func (e *DestinationEntry) sendingKeys() []key {
 		choiceKey("FirstStart", &e.FirstStart, "open", "now"),
 		boolKey("SendRepeatCounts", &e.SendRepeatCounts),
 		intKey("MaxRequestsPerMinute", &e.MaxRequestsPerMinute, 0, maxRequestRate),
+		intKey("SummariseAfter", &e.SummariseAfter, 0, maxSummariseAfter),
 		durationKey("HoldSeconds", &e.HoldSeconds, time.Second, 0, maxHold),
 	}
 }
 
 // checkSending records whether the entry sets the keys whose zero value is meaningful, and warns of
-// a SendRepeatCounts that has no effect.
+// keys that have no effect.
 func (e *DestinationEntry) checkSending(r *reader, path string) {
 	e.setsRepeats = r.isSet(path + ".SendRepeatCounts")
 	e.setsRequestRate = r.isSet(path + ".MaxRequestsPerMinute")
+	e.setsSummaries = r.isSet(path + ".SummariseAfter")
 	e.setsRemind = r.isSet(path + "." + RemindKey)
 	if changes := e.changes(); changes != "all" && e.SendRepeatCounts {
 		r.warn(path+".SendRepeatCounts", "is not used, since Changes is %s", changes)
 	}
+	if e.SummariseAfter > 0 && !e.getsSummaries() {
+		r.warn(path+".SummariseAfter", "is not used, since only pagers and chats get summaries")
+	}
+}
+
+// getsSummaries reports whether the entry is a pager or a chat. Other receivers need every alert.
+func (e *DestinationEntry) getsSummaries() bool {
+	cycle := e.traits(StreamAlerts).LifeCycle
+	return cycle.IsPager() || cycle.IsChat()
+}
+
+// summariseAfter returns the value of SummariseAfter that applies to the entry.
+func (e *DestinationEntry) summariseAfter() int {
+	switch {
+	case !e.getsSummaries():
+		return 0
+	case e.setsSummaries:
+		return e.SummariseAfter
+	}
+	return defaultSummariseAfter
 }
 
 // changes returns the value of Changes that applies to the entry.
@@ -76,6 +102,7 @@ func (c *Cluster) SendPolicy(d Destination) SendPolicy {
 		SendRepeatCounts:     c.SendRepeatCounts,
 		MaxRequestsPerMinute: defaults.MaxRequestsPerMinute,
 		HoldSeconds:          e.HoldSeconds,
+		SummariseAfter:       e.summariseAfter(),
 		SendSkipped:          e.FirstStart == "open",
 		Remind:               defaults.Remind,
 	}

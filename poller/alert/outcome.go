@@ -49,13 +49,14 @@ const (
 	// Change.Delay are as for OutcomeMuted.
 	OutcomeAwaitsFailure
 	OutcomeCloseOmitted // the change is a close, and the setting CloseUrl is "none"
+	OutcomeSummarised   // the alert is held back, and the summary whose ID is Change.Detail stands for it
 )
 
 // CanRecur reports whether the same version may get this outcome again each time it is read.
 func (f Outcome) CanRecur() bool {
 	switch f {
 	case OutcomeFiltered, OutcomeOverCapacity, OutcomeSendRequested, OutcomeNotNew,
-		OutcomeAcknowledged, OutcomeMuted, OutcomeAwaitsFailure:
+		OutcomeAcknowledged, OutcomeMuted, OutcomeAwaitsFailure, OutcomeSummarised:
 		return true
 	}
 	return false

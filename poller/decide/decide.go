@@ -97,6 +97,7 @@ func (p *Policy) Decide(a *alert.Alert, known Known, times *Times) (Decision, le
 	if p.KeepsBaselines() && p.mayChangeBaseline(a, known.Last) {
 		next.Baseline = p.nextBaseline(a, known, times)
 		next.Baseline.ExpiresAt = known.Baseline.ExpiresAt
+		next.Baseline.HeldBy = known.Baseline.HeldBy
 	}
 	if d.Action.IsHandled() {
 		next.Last = p.nextLast(a, known, d.Action)

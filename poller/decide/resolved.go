@@ -45,7 +45,9 @@ func (p *Policy) hasFailedSinceResolved(a *alert.Alert, known Known, times *Time
 	}
 	// No earlier row has shown this state, so only the last writer tells whether a repeat followed
 	// it. A repeat from before the first start, or one that was already handled, is left alone.
-	repeatCameLast := a.RepeatCount > 0 && a.LastModifiedBy == scomAccount
 	isUnread := alert.MillisOf(a.LastModified) > max(times.Floor-1, times.EvaluatedUpTo)
-	return repeatCameLast && !known.Last.Is(a.Version()) && (isUnread || p.IsOpen(known.Last))
+	return RepeatCameLast(a) && !known.Last.Is(a.Version()) && (isUnread || p.IsOpen(known.Last))
 }
+
+// RepeatCameLast reports whether the alert's last change is a repeat, judging by its writer.
+func RepeatCameLast(a *alert.Alert) bool { return a.RepeatCount > 0 && a.LastModifiedBy == scomAccount }

@@ -97,6 +97,9 @@ type Baseline struct {
 	Severity alert.Severity
 	// Repeats is the repeat count, shortened to a byte; see baseline_repeats.go in package decide.
 	Repeats uint8
+	// HeldBy is the summary that stands for the alert, or EndedWhileHeld. It is independent of Kind,
+	// which is BaselineVoid if the alert has no other reason for a baseline.
+	HeldBy alert.SummaryNumber
 	// RepeatedAt is when the rule last failed, which starts its quiet interval (see
 	// decide.Policy.QuietInterval). Zero stands for the time at which the alert was raised.
 	RepeatedAt alert.Millis

@@ -49,6 +49,9 @@ type Flags struct {
 	// Receivers holds the checksums of the address and key to which the open alerts were sent. It has
 	// several elements only after a merge of two nodes' states.
 	Receivers []string
+	// Summaries stand for the alerts that are held back. A merge keeps only this side's, because the
+	// other side's held alerts are judged here anew.
+	Summaries []Summary
 }
 
 // MaxAlarmKindBytes is the maximum length of an alarm's kind. The kinds of open alarms are stored,

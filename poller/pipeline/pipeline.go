@@ -98,6 +98,9 @@ type Config struct {
 	RemindInterval    time.Duration
 	SyncsAcknowledged bool
 
+	// SummariseAfter is summary.Config.Limit.
+	SummariseAfter int
+
 	// RequestsPerMinute is the limit that Deps.Pace enforces, or 0 if there is none.
 	RequestsPerMinute int
 }
@@ -251,9 +254,11 @@ type Pipeline struct {
 
 // New returns a pipeline that is ready to Run. Like its Ledger, it is bound to one term.
 func New(cfg Config, deps Deps) *Pipeline {
+	// A summary's members have passed the Filter.
+	wants := func(a *alert.Alert) bool { return a.ID.IsSummary() || deps.Encoder.Wants(a) }
 	p := &Pipeline{
 		cfg:            cfg,
-		policy:         cfg.Policy(deps.Encoder),
+		policy:         cfg.Policy(decide.FilterFunc(wants)),
 		pace:           deps.Pace,
 		inFlightLimit:  deps.InFlightLimit,
 		countFitting:   deps.CountFitting,

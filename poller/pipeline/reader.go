@@ -45,6 +45,7 @@ type reader struct {
 	rereads      rereads         // alerts that must be read again by ID
 	reminders    reminders       // schedules the repeated sending of alerts whose fault lasts
 	lookups      lookups         // pending fetches of the rules and monitors of alerts
+	summaries    summaries       // stand for the alerts of storms, and of monitors that keep returning
 	newBaselines newBaselines    // baselines that are not committed yet
 	handledMutes muteSnapshot    // the mutes as applyMuteChanges last saw them
 	lastDataLoss alert.Millis    // Ledger.LastDataLoss, converted to SCOM's clock
@@ -99,6 +100,7 @@ func newReader(p *Pipeline, c *clock, f *inFlight, q *queue, g *gate) *reader {
 
 	r.lookups.callDone = make(chan struct{}, 1)
 	r.reminders = newReminders(p)
+	r.summaries = newSummaries(p)
 	r.rereads.idsPerQuery = retry.NewQuerySize(alert.MaxQueryIDs)
 	r.member = share.NewMember(&p.shared.budget, p.sharing, sharedReader{Source: p.source, pipeline: p, queue: q})
 	if !p.cfg.SendRepeatCounts {
@@ -134,7 +136,9 @@ func (r *reader) run(ctx context.Context) {
 		// Subscribe to operators' send requests before the step, so that a request that arrives
 		// during the step ends the following sleep.
 		r.sendRequests.changed = r.pipeline.sendRequests.Changed()
-		if !r.sleep(ctx, r.step(ctx)) {
+		pause := r.step(ctx)
+		r.advanceSummaries(ctx)
+		if !r.sleep(ctx, r.limitPause(pause)) {
 			return
 		}
 	}
@@ -194,6 +198,9 @@ func (r *reader) step(ctx context.Context) (pause time.Duration) {
 // while polls continue. The last step also closes the alerts that have vanished from SCOM.
 func (r *reader) reconcileStep(ctx context.Context) {
 	reconciler := r.reconciler
+	if reconciler.pass == nil {
+		r.summaries.BeginReading()
+	}
 	resp, took, err := reconciler.advance(ctx, r.backgroundQuery, r.cadence.maxBurstDuration())
 	pass := reconciler.pass
 	r.query.timing.Took = took
@@ -234,6 +241,10 @@ func (r *reader) finishReconcile(ctx context.Context, pass *reconcilePass) {
 	r.reportLookups()
 	if err := r.closeVanished(ctx, pass); err != nil { // the next pass finds the remaining alerts again
 		r.log.Debug("not all vanished alerts are closed yet", "error", err)
+	}
+	// While many alerts have vanished, the account may have lost sight of the held ones too.
+	if !pass.incomplete && !pass.groupMissing && r.pipeline.Status().Vanished == 0 {
+		r.summaries.FinishReading(r.scomNow())
 	}
 	if r.batcher.flush(ctx, nil) == nil {
 		r.reconciler.finishPass(pass)

@@ -48,15 +48,15 @@ func (r *reader) commitBaselinesIfMany(ctx context.Context) {
 	}
 }
 
-// commitBaselines commits the new baselines directly, not through the sender. The sender commits
+// commitBaselines commits the new baselines and summaries directly. The sender commits
 // nothing while the destination is down, so a failover at that time would lose the baselines, and a
 // rise in severity would go unnoticed. A failed commit is retried after the next query.
 func (r *reader) commitBaselines(ctx context.Context) {
 	ids := r.newBaselines.ids
-	if len(ids) == 0 {
+	c := Commit{Flags: r.summaries.edit()}
+	if len(ids) == 0 && c.Flags == nil {
 		return
 	}
-	var c Commit
 	for _, id := range ids {
 		c.Baselines = append(c.Baselines, ledger.BaselineUpdate{ID: id, Baseline: *r.watched.get(id).baseline})
 	}
@@ -70,4 +70,5 @@ func (r *reader) commitBaselines(ctx context.Context) {
 		r.watched.edit(id, func(w *watch) { w.baseline = nil })
 	}
 	r.newBaselines = newBaselines{}
+	r.summaries.committed = r.summaries.Stored()
 }

@@ -92,9 +92,9 @@ func (r *reader) annotateEvent(event *alert.Event, row *row, requested bool) {
 }
 
 // dueAt returns the time from which an event's delivery lag is measured, so that an intended delay
-// (HoldSeconds or a mute) does not count as lag.
+// (HoldSeconds, a mute or a summary) does not count as lag.
 func (r *reader) dueAt(row *row) alert.Millis {
-	if row.decision.Reminder.IsSent() {
+	if row.decision.Reminder.IsSent() || row.known.Baseline.HeldBy != 0 {
 		return r.scomNow()
 	}
 	due := max(r.pipeline.policy.HoldEnd(row.Alert, &r.query.times), r.query.times.Floor)

@@ -91,7 +91,7 @@ func (r *reader) gatherInputs(row *row) {
 	r.gatherEntry(row)
 	known := &row.known
 	known.MayBeOutsideGroups = r.query.ignoresGroups
-	known.CannotWait = !r.canScheduleReread(row)
+	known.CannotWait = !r.canScheduleReread(row) || row.ID.IsSummary() // its members have waited
 	if r.pipeline.workflowNeeds != (alert.WorkflowNeeds{}) {
 		r.addLookupInputs(row)
 	}

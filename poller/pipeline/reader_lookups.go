@@ -101,6 +101,9 @@ func (c *lookups) cacheRow(x *lookup, a *alert.Alert) {
 // workflow without its knowledge article, so that a missing article does not block a Filter that
 // only needs the management pack.
 func (p *Pipeline) attachWorkflow(a *alert.Alert) alert.WorkflowNeed {
+	if a.ID.IsSummary() { // it has that of its members
+		return p.workflowNeeds.Max()
+	}
 	for level := p.workflowNeeds.Max(); level >= max(p.workflowNeeds.Filter, alert.NeedRule); level-- {
 		a.Workflow = p.workflows.Workflow(a.ID, level == alert.NeedKnowledge)
 		if a.Workflow != nil {

@@ -134,6 +134,9 @@ type muteView struct {
 
 // addInputs sets the fields of known that concern mutes.
 func (m *muteView) addInputs(a *alert.Alert, known *decide.Known) {
+	if a.ID.IsSummary() { // a mute applies to its members, which then leave it
+		return
+	}
 	known.Muted = !m.covering(a).End.IsZero()
 	known.DroppedByMute = m.dropsRuleAlert(a)
 	known.DroppedByOperator = m.policy.IsOpen(known.Last) && m.operatorDropsRepeat(a)

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -97,6 +98,12 @@ func (r *reader) beginQuery(q alert.Query) {
 // periodic check of all open alerts. It runs as background load on SCOM (share.LaneBacklog), and is
 // shared only with pipelines that send the identical query.
 func (r *reader) backgroundQuery(ctx context.Context, q alert.Query, onRow func(alert.Row)) (alert.Response, time.Duration, error) {
+	if slices.ContainsFunc(q.IDs, alert.ID.IsSummary) {
+		var err error
+		if q.IDs, err = r.answerForSummaries(ctx, q.IDs, onRow); len(q.IDs) == 0 {
+			return alert.Response{}, 0, err
+		}
+	}
 	req := share.Request{Query: q, Similarity: share.Identical, Lane: share.LaneBacklog}
 	return r.runQuery(ctx, req, func(row alert.Row) error {
 		onRow(row)

@@ -50,6 +50,7 @@ const (
 	rereadQueuedEvent                             // the alert's queued event must be canceled if maintenance mode begins
 	rereadForNewMute                              // the alert's queued event must be canceled if a new mute covers it
 	rereadForReminder                             // a reminder is due
+	rereadHeld                                    // a summary holds the alert, and is over, or a mute has changed
 	rereadDeferredEnd                             // a resolve or close waits until the pager's queue is shorter
 )
 
@@ -382,5 +383,5 @@ func (r *reader) limitsCursor(x *reread) bool {
 	if x.isForLookup() && x.version.State != alert.StateClosed {
 		return x.cause == rereadAfterBriefLookup && x.version.LastModified >= r.query.times.FirstLookbackFrom
 	}
-	return x.cause != rereadInMaintenance && x.cause != rereadQueuedEvent && x.cause != rereadForReminder
+	return x.cause == rereadAfterHold || x.cause == rereadOlderRow || x.cause == rereadDeferredEnd || x.isForLookup()
 }

@@ -57,10 +57,17 @@ func (r *reader) handleRow(ctx context.Context, row *row) error {
 	}
 
 	r.gatherInputs(row)
+	mayBeHeld := r.summaries.Concerns(row.ID, &row.known.Baseline)
+	if mayBeHeld {
+		r.summaries.Observe(r.summaryInputs(row))
+	}
 	if r.mustIgnore(row) {
 		return nil
 	}
 	row.decision, row.next = policy.Decide(row.Alert, row.known, &r.query.times)
+	if mayBeHeld {
+		r.summarise(row)
+	}
 	return r.applyDecision(ctx, row)
 }
 
@@ -200,7 +207,7 @@ func (r *reader) skipRow(ctx context.Context, row *row) error {
 		r.pipeline.onFiltered(row.Alert)
 		row.watch.filtered = true
 	case decide.Ignore:
-		if decision.Outcome == alert.OutcomeMuted {
+		if decision.Outcome == alert.OutcomeMuted || decision.Outcome == alert.OutcomeSummarised {
 			counter = r.counters.filtered
 		}
 	}

@@ -35,6 +35,9 @@ func (r *reader) recordDecision(row *row) {
 		change.Detail = id
 		change.Delay = r.clock.at(end).Sub(change.LastModified)
 	}
+	if row.decision.Outcome == alert.OutcomeSummarised {
+		change.Detail = row.next.Baseline.HeldBy.ID().String()
+	}
 	r.pipeline.record.AddChange(change)
 }
 

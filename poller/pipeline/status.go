@@ -108,6 +108,8 @@ type Status struct {
 	// Acknowledged counts the open alerts that were not sent to a pager because they are
 	// Acknowledged in SCOM. It is known from the pipeline's first reconcile on.
 	Acknowledged int
+	// Summaries stand for the alerts that are held back.
+	Summaries []SummaryStatus
 	// OnHold counts the alerts that are not sent until the delay Config.Hold has passed.
 	OnHold int
 	// Lookups describes the changes that wait for details of their alert's rule or monitor.
@@ -192,6 +194,7 @@ func (p *Pipeline) Status() Status {
 	p.reportRateLimit(&s, limit)
 	s.Skipped = int(live.skipped.Load())
 	s.Acknowledged = int(live.acknowledged.Load())
+	s.Summaries = p.summaryStatuses()
 	s.OnHold = int(live.onHold.Load())
 	s.RereadInterval = time.Duration(live.rereadInterval.Load())
 

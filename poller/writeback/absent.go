@@ -26,6 +26,9 @@ const (
 // the alert.
 const reasonUnknownToSCOM = "unknown to SCOM: it never had this alert, hides it from our account, or has removed it since it was closed"
 
+// reasonSummary is the reason for ignoring a request. One click must not close hundreds of alerts.
+const reasonSummary = "it is a summary, which SCOM does not have; its alerts stay as they are"
+
 // controlAlerts returns alerts that SCOM should return, because they are open at a destination. If
 // possible, they are not among ids. The caller adds them to a query for alerts that were missing
 // before. If most control alerts are missing too, SCOM is hiding alerts.
@@ -33,7 +36,7 @@ func (w *Writer) controlAlerts(ids []alert.ID) []alert.ID {
 	if w.parked == nil {
 		return nil
 	}
-	open := w.parked.OpenAlerts(maxControlAlerts + len(ids))
+	open := slices.DeleteFunc(w.parked.OpenAlerts(maxControlAlerts+len(ids)), alert.ID.IsSummary)
 	others := withoutIDs(open, ids)
 	if len(others) == 0 && len(open) > 1 { // each alert serves as a control for the rest
 		others = open
@@ -53,6 +56,8 @@ func (w *Writer) handleAbsentAlert(q Request, rejection alert.WriteRejection, sn
 	p := w.progressOf(q.ID)
 	p.absentSince = cmp.Or(p.absentSince, snap.queryStart)
 	switch absentFor := snap.queryStart.Sub(p.absentSince); {
+	case q.Alert.IsSummary():
+		return []RequestResult{{ID: q.ID, Outcome: RequestAlreadyDone, Reason: reasonSummary}}
 	case absentFor < absenceTimeout || snap.hidesAlerts() && absentFor < giveUpTimeout:
 		p.notBefore = snap.queryStart.Add(min(max(absentFor/2, retryDelay), recheckInterval))
 		note := "SCOM does not show this alert; if that is still so at " +

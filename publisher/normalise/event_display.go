@@ -286,9 +286,12 @@ func (e *Event) DescriptionWithoutName(name string) string {
 }
 
 // Link returns the URL of the alert's page in SCOM's web console, or of the status page for an
-// alarm. It returns "" for an alert if no console is configured, and for a SCOM event, which has no
-// page.
+// alarm, or of the list of a summary's alerts. It returns "" for an alert if no console is configured,
+// and for a SCOM event, which has no page.
 func (e *Event) Link() string {
+	if e.ID.IsSummary() {
+		return strings.TrimSuffix(e.normaliser.cfg.ConnectorAddress, "/") + alert.HeldAlertsPath(e.ID.String())
+	}
 	if e.Alert == nil || e.normaliser.cfg.ForSCOMEvents || e.normaliser.cfg.WebConsole == "" {
 		return e.pageURL
 	}
@@ -304,6 +307,9 @@ const alertPagePath = "/#/monitoring/drilldown/alert/"
 
 // appendLink appends an alert's Link as JSON, or null, without allocating a string.
 func (e *Event) appendLink(dst []byte) []byte {
+	if e.ID.IsSummary() {
+		return AppendString(dst, e.Link())
+	}
 	if e.normaliser.cfg.WebConsole == "" {
 		return append(dst, "null"...)
 	}
@@ -312,9 +318,12 @@ func (e *Event) appendLink(dst []byte) []byte {
 }
 
 // LinkLabel returns the text to display for a Link.
-func LinkLabel(isAlarm bool) string {
-	if isAlarm {
+func LinkLabel(id alert.ID, isAlarm bool) string {
+	switch {
+	case isAlarm:
 		return "Open the status page"
+	case id.IsSummary():
+		return "List the held alerts"
 	}
 	return "Open in SCOM"
 }

@@ -244,6 +244,9 @@ func (m *mappingEntry) setText(e *Event, s string) error {
 		if s == "" {
 			return errors.New("gave an empty text; alerts would be folded into one")
 		}
+		if e.ID.IsSummary() { // with a member's key, its close would resolve that member's incident
+			return nil
+		}
 		if m.textIndex == TextSignature {
 			s = boundedSignature(s)
 		}

@@ -16,6 +16,7 @@ func applySendPolicy(c *pipeline.Config, s settings.SendPolicy, stream string) {
 	c.Changes = s.Changes
 	c.SendRepeatCounts = s.SendRepeatCounts
 	c.Hold = s.HoldSeconds
+	c.SummariseAfter = s.SummariseAfter
 	c.SendSkipped = s.SendSkipped
 	c.RemindInterval = s.Remind
 	c.SyncsAcknowledged = s.SyncsAcknowledged

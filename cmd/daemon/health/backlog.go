@@ -140,8 +140,16 @@ func withheldText(pipes []pipeline.Status) string {
 	return human.Join(", and ",
 		describe(wording.ExceptQueued, routinelyQueued),
 		describe(wording.ExceptOnHold, func(p pipeline.Status) int { return p.OnHold }),
+		describe(wording.ExceptSummarised, heldInSummaries),
 		describe(wording.ExceptSkipped, func(p pipeline.Status) int { return p.Skipped }),
 		describe(wording.ExceptAcknowledged, func(p pipeline.Status) int { return p.Acknowledged }))
+}
+
+func heldInSummaries(p pipeline.Status) (held int) {
+	for _, s := range p.Summaries {
+		held += s.Held
+	}
+	return held
 }
 
 func backlogText(p pipeline.Status) string {

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"reflect"
 	"testing"
 	"time"
 
@@ -18,7 +19,7 @@ func TestWhatIsReplicatedIsNotTakenFromTheLeader(t *testing.T) {
 	Report{from: "primary", Pipelines: []v1.Pipeline{theirs}}.applyTo(&s)
 	want := own
 	want.Phase, want.LagSeconds, want.LagKnown = theirs.Phase, theirs.LagSeconds, theirs.LagKnown
-	if got := s.Pipelines[0]; got != want {
+	if got := s.Pipelines[0]; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -28,6 +28,7 @@ const (
 	AllFiltered              Phrase = "phrase: all filtered"
 	Skipped                  Phrase = "phrase: skipped"
 	ExceptQueued             Phrase = "phrase: except queued"
+	ExceptSummarised         Phrase = "phrase: except summarised"
 	ExceptOnHold             Phrase = "phrase: except on hold"
 	ExceptMuted              Phrase = "phrase: except muted"
 	ExceptSkipped            Phrase = "phrase: except skipped"

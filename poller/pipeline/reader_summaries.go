@@ -1,0 +1,163 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
+	"scomconnector/poller/summary"
+)
+
+// This file connects the reader with package summary, which has the rules for storms and flapping.
+
+// summaries is the reader's state for summaries.
+type summaries struct {
+	*summary.Tracker
+	committed    []ledger.Summary
+	checkedMutes muteStamp // the mutes with which the held alerts were last read
+}
+
+// SummaryStatus describes one summary.
+type SummaryStatus struct {
+	ID    alert.ID
+	Title string
+	Held  int // how many alerts it holds
+}
+
+func newSummaries(p *Pipeline) summaries {
+	stored := p.ledger.Flags().Summaries
+	cfg := summary.Config{Destination: p.cfg.Name, Limit: p.cfg.SummariseAfter, Policy: &p.policy, Label: p.labelOf}
+	return summaries{Tracker: summary.NewTracker(cfg, stored), committed: stored, checkedMutes: p.muteStamp()}
+}
+
+// labelOf returns the alert's host and object, as in its title.
+func (p *Pipeline) labelOf(a *alert.Alert) string {
+	facts := p.record.Facts(a)
+	host := cmp.Or(facts.Host, a.Host, a.PrincipalName, a.ObjectDisplayName)
+	return strings.TrimPrefix(alert.ClippedTitle("", host, facts.Object, maxLabelChars, maxLabelChars), " on ")
+}
+
+// maxLabelChars limits a host and an object in a summary's list.
+const maxLabelChars = 60
+
+func (r *reader) summaryInputs(row *row) summary.Row {
+	return summary.Row{
+		Alert: row.Alert, Known: &row.known, Committed: row.committed,
+		Times: &r.query.times, Now: r.scomNow(), WasFiltered: row.watch.filtered,
+	}
+}
+
+// summarise changes the decision about a row if a summary stands for its alert.
+func (r *reader) summarise(row *row) {
+	row.decision, row.next.Baseline.HeldBy = r.summaries.Decide(r.summaryInputs(row), row.decision)
+	if row.next.Baseline.HeldBy != 0 {
+		row.next.Baseline.Kind = cmp.Or(row.next.Baseline.Kind, ledger.BaselineVoid)
+	}
+}
+
+// advanceSummaries opens summaries, has their last members sent, and closes them. It sends no query, so
+// a summary opens even while SCOM is down.
+func (r *reader) advanceSummaries(ctx context.Context) {
+	if r.upToDate() && !r.retries.failing() {
+		r.summaries.Advance(r.scomNow())
+	}
+	stamp := r.pipeline.muteStamp()
+	mutesChanged := stamp != r.summaries.checkedMutes
+	r.summaries.checkedMutes = stamp
+
+	var changed []alert.ID
+	for _, s := range r.summaries.All() {
+		known := r.knownForClose(s.ID())
+		if known.Parked { // nobody has got it, so it stands for nothing
+			s.Release()
+		}
+		if s.IsReleased() || mutesChanged {
+			r.rereadMembers(s)
+		}
+		if r.needsEvent(s, known.Last) {
+			changed = append(changed, s.ID())
+		} else if s.HasEnded() && !known.InFlight {
+			r.summaries.Forget(s)
+		}
+	}
+
+	if len(changed) > 0 {
+		_, _ = r.queryByID(ctx, alert.Query{IDs: changed}) // the next step repeats what has failed
+		_ = r.batcher.flush(ctx, nil)                      // fails only if ctx is canceled
+	}
+	r.commitBaselines(ctx)
+}
+
+// needsEvent reports whether the summary differs from its last version.
+func (r *reader) needsEvent(s *summary.Summary, last ledger.Last) bool {
+	switch {
+	case s.HasEnded():
+		return last.MayBeOpen()
+	case r.pipeline.policy.IsOpen(last):
+		return last.NeedsResend() || s.HasRepeatedSince(last)
+	}
+	// After a restart, a poll may be about to show that the held alerts have ended.
+	hasTriedSCOM := r.upToDate() || r.retries.failing() || time.Since(r.start.startedAt) > maxCatchUpForSummary
+	return hasTriedSCOM && s.IsDue(r.scomNow())
+}
+
+// maxCatchUpForSummary is how long a new pipeline may catch up before it opens a summary that is due.
+const maxCatchUpForSummary = 10 * time.Second
+
+// rereadMembers schedules the held alerts to be read again, because no poll returns an unchanged alert.
+func (r *reader) rereadMembers(s *summary.Summary) {
+	for id := range s.Members() {
+		if r.watched.get(id).reread == nil && !r.isInFlight(id) && len(r.rereads.list) < maxRereads {
+			r.watched.edit(id, func(w *watch) {
+				r.rereads.put(w, reread{cause: rereadHeld, version: alert.Version{ID: id}, lastSeen: time.Now()})
+			})
+		}
+	}
+}
+
+// limitPause shortens the pause between two steps, so that a summary opens on time.
+func (r *reader) limitPause(pause time.Duration) time.Duration {
+	if wait, gathers := r.summaries.UntilNextOpening(r.scomNow()); gathers {
+		return min(pause, wait)
+	}
+	return pause
+}
+
+// answerForSummaries processes the rows of the summaries among ids, as if SCOM had returned them. It
+// returns the other IDs. A summary that is unknown, as after a merge of two nodes' states, gets no
+// row, and is closed like an alert that has vanished.
+func (r *reader) answerForSummaries(ctx context.Context, ids []alert.ID, onRow func(alert.Row)) ([]alert.ID, error) {
+	r.beginQuery(alert.Query{})
+	for _, s := range r.summaries.All() {
+		if !slices.Contains(ids, s.ID()) {
+			continue
+		}
+		last := r.knownForClose(s.ID()).Last
+		last.Repeat = r.pipeline.known(s.ID()).Last.Repeat
+		a := s.Row(last, r.scomNow(), r.query.times.Floor)
+		onRow(alert.Row{ID: a.ID, Alert: a})
+		if err := r.processRow(ctx, a); err != nil {
+			return nil, err
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(ids), alert.ID.IsSummary), nil
+}
+
+// edit returns the changes of the summaries since the last commit, or nil.
+func (s *summaries) edit() *ledger.FlagEdit {
+	return ledger.Flags{Summaries: s.committed}.Edit(func(f *ledger.Flags) { f.Summaries = s.Stored() })
+}
+
+// summaryStatuses describes the committed summaries.
+func (p *Pipeline) summaryStatuses() (all []SummaryStatus) {
+	for _, record := range p.ledger.Flags().Summaries {
+		s := summary.Summary{Summary: record}
+		heading := s.Heading()
+		all = append(all, SummaryStatus{ID: s.ID(), Title: heading.Name + " on " + p.labelOf(heading), Held: s.Held})
+	}
+	return all
+}
