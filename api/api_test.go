@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -175,7 +176,8 @@ func TestStatusIsWhatTheNodeSaysWithListsForNulls(t *testing.T) {
 	if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != 200 {
 		t.Fatalf("%d %v: %s", w.Code, err, w.Body)
 	}
-	if got.Parked.Newest[0] != n.status.Parked.Newest[0] || got.Verdict != n.status.Verdict || got.Pipelines[0] != n.status.Pipelines[0] {
+	if got.Parked.Newest[0] != n.status.Parked.Newest[0] || got.Verdict != n.status.Verdict ||
+		!reflect.DeepEqual(got.Pipelines[0], n.status.Pipelines[0]) {
 		t.Errorf("got %+v, want %+v", got, n.status)
 	}
 	n.status = v1.Status{}

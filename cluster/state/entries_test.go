@@ -115,6 +115,7 @@ func TestEveryFieldOfTheLedgerIsKept(t *testing.T) {
 	}
 	winner := started(t)
 	keep(t, winner, Merge("primary", s, t0))
+	flags.Summaries = nil // they stay behind, as their alerts' baselines do
 	if got := pipe(t, winner, "p").Flags; !reflect.DeepEqual(got, flags) {
 		t.Errorf("merge: got %+v, want %+v", got, flags)
 	}

@@ -58,6 +58,7 @@ func (s *demoEnvironment) runScenario(ctx context.Context, out *demoScreen, opts
 	var wg sync.WaitGroup
 	wg.Go(func() { s.showTotals(ctx, out) })
 	wg.Go(func() { s.pruneSimulators(ctx) })
+	wg.Go(func() { servers.RunStorm(ctx) })
 	servers.Run(ctx)
 	wg.Wait()
 	return nil
@@ -93,7 +94,8 @@ func (s *demoEnvironment) playExamples(ctx context.Context, out *demoScreen, ser
 	if err := s.closeFromMoogsoft(ctx, closedID); err != nil {
 		return err
 	}
-	out.printLine("  app12  closed in Moogsoft; the connector has closed it in SCOM too\n")
+	out.printLine("  app12  closed in Moogsoft; the connector has closed it in SCOM too")
+	out.printLine("In a minute, 25 servers fail at once. PagerDuty and Slack get a summary.")
 	return nil
 }
 

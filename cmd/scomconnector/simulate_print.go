@@ -104,6 +104,9 @@ func printEffects(t terminal, s v1.Simulation) {
 			fmt.Fprintf(t.out, " %s already %s still sent.",
 				formatOpenAlerts(effect.Waiting), human.Plural(effect.Waiting, "waits, and is", "wait, and are"))
 		}
+		if effect.Summarised > 0 {
+			fmt.Fprintf(t.out, " Summaries stand for %s more (SummariseAfter).", human.Number(effect.Summarised))
+		}
 		if effect.Muted > 0 {
 			fmt.Fprintf(t.out, " Mutes hold back %s until they end.", formatOpenAlerts(effect.Muted))
 		}
@@ -204,7 +207,7 @@ func printDestinations(
 }
 
 func affectsOpenAlerts(e *v1.SimulatedEffect) bool {
-	return e != nil && e.Opened+e.Outdated+e.Reminded+e.Muted > 0
+	return e != nil && e.Opened+e.Outdated+e.Reminded+e.Muted+e.Summarised > 0
 }
 
 func printCounts(t terminal, total int, d *v1.SimulatedDestination, settingsName string) {

@@ -21,9 +21,6 @@ func (n SummaryNumber) ID() ID {
 	return id
 }
 
-// HeldAlertsPath returns the path of the page that lists the alerts of the summary with this ID.
-func HeldAlertsPath(id string) string { return "/alerts?what=summarised&q=" + id }
-
 // IsSummary reports whether the ID belongs to a summary, which SCOM does not have.
 func (id ID) IsSummary() bool {
 	return bytes.Equal(id[:summaryPrefixBytes], summaryPrefix[:summaryPrefixBytes])

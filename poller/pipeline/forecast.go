@@ -6,6 +6,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/poller/ledger"
+	"scomconnector/poller/summary"
 )
 
 // Forecast predicts how a pipeline that starts now would treat open alerts. It applies the rules of
@@ -15,19 +16,23 @@ type Forecast struct {
 	times  decide.Times
 	entry  func(alert.ID) ledger.Entry
 	mutes  muteView
+	// summaries counts the predicted alerts, so a storm among them is held back.
+	summaries *summary.Tracker
 }
 
-// NewForecast returns the Forecast for a pipeline that starts reading at pos. The function entry is
-// that pipeline's Ledger.Entry. mutes may be nil.
-func NewForecast(cfg Config, filter decide.Filter, pos Position, entry func(alert.ID) ledger.Entry, mutes Mutes) *Forecast {
+// NewForecast returns the Forecast for a pipeline that continues progress, which it only reads. mutes
+// may be nil.
+func NewForecast(cfg Config, filter decide.Filter, progress Ledger, mutes Mutes) *Forecast {
 	now := time.Now()
+	pos := progress.Position()
 	// Pretend that the pipeline starts a day from now. Every alert is then older than the start,
 	// and its HoldSeconds delay is over, even if SCOM's clock is ahead.
 	start := alert.MillisOf(now.Add(24 * time.Hour))
 	if !pos.Started && cfg.FirstStart == FirstStartNow {
 		pos.Floor = start
 	}
-	f := &Forecast{policy: cfg.Policy(filter), entry: entry}
+	f := &Forecast{policy: cfg.Policy(filter), entry: progress.Entry}
+	f.summaries = summary.NewTracker(summary.Config{Limit: cfg.SummariseAfter, Policy: &f.policy}, progress.Flags().Summaries)
 	f.times = decide.Times{
 		QueryStart:    start,
 		PipelineStart: start,
@@ -44,6 +49,8 @@ type Prediction struct {
 	Open      bool // the alert is open at the destination
 	WouldSend bool // the alert would be sent now
 	Muted     bool // the alert would be sent when its mute ends
+	// Summarised is set if the alert would be held back now, because it is part of a storm.
+	Summarised bool
 	// FailsAgain is set if the alert would be sent again because its SCOM rule has fired again.
 	// Such a repeat can still be unsent because a mute has postponed it, for example.
 	FailsAgain bool
@@ -59,7 +66,12 @@ func (f *Forecast) Predict(a *alert.Alert, inGroups bool) Prediction {
 	}
 	f.mutes.addInputs(a, &known)
 	decision, _ := f.policy.Decide(a, known, &f.times)
+	if f.summaries.Concerns(a.ID, &known.Baseline) {
+		row := summary.Row{Alert: a, Known: &known, Committed: known.Last, Times: &f.times, Now: f.mutes.scomNow}
+		decision, _ = f.summaries.Decide(row, decision)
+	}
 	return Prediction{
+		Summarised: decision.Outcome == alert.OutcomeSummarised,
 		Open:       f.policy.IsOpen(known.Last),
 		WouldSend:  decision.Action == decide.Send,
 		Muted:      decision.Outcome == alert.OutcomeMuted,

@@ -290,7 +290,7 @@ func (e *Event) DescriptionWithoutName(name string) string {
 // and for a SCOM event, which has no page.
 func (e *Event) Link() string {
 	if e.ID.IsSummary() {
-		return strings.TrimSuffix(e.normaliser.cfg.ConnectorAddress, "/") + alert.HeldAlertsPath(e.ID.String())
+		return strings.TrimSuffix(e.normaliser.cfg.ConnectorAddress, "/") + "/alerts?q=" + e.ID.String()
 	}
 	if e.Alert == nil || e.normaliser.cfg.ForSCOMEvents || e.normaliser.cfg.WebConsole == "" {
 		return e.pageURL

@@ -20,6 +20,7 @@ var (
 	oneSeed      = flag.Uint64("seed", 0, "run only this seed")
 	soak         = flag.Duration("soak", 0, "run new seeds for this long")
 	withSyncBack = flag.Bool("syncback", false, "draw only small sites with SyncBack")
+	onlyStorms   = flag.Bool("storms", false, "run only the history of storms, which otherwise follows each fourth seed")
 	withPacks    = flag.Bool("packs", true, "filter by management pack if the seed is divisible by 3")
 	showLog      = flag.Bool("log", false, "print the nodes' log with a failure")
 )
@@ -51,6 +52,10 @@ func TestConvergence(t *testing.T) {
 }
 
 func runSeed(t *testing.T, seed uint64, byPack bool) {
+	if *onlyStorms {
+		runStorms(t, seed)
+		return
+	}
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, seed)
 		s.allForms = seed%2 == 0
@@ -63,4 +68,7 @@ func runSeed(t *testing.T, seed uint64, byPack bool) {
 		s.live()
 		s.settle()
 	})
+	if seed%4 == 0 {
+		runStorms(t, seed)
+	}
 }

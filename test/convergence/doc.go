@@ -70,6 +70,9 @@
 // alert was reopened. An alert that a tool has ended at the destination must make the status
 // degraded, or "amber" (syncback_test.go).
 //
+// Each fourth seed also has a history of storms and flapping (storms_test.go). Once an incident stands
+// for an alert, one must do so at every moment, through all crashes and failovers.
+//
 // # Checks at the end
 //
 // After the last fault, the site reconciles every minute. Two reconciles later, the receivers are

@@ -229,6 +229,9 @@ func (s *site) fail(alert, format string, args ...any) {
 	if !s.packs.used {
 		repeat += " -packs=false"
 	}
+	if *onlyStorms {
+		repeat += " -storms"
+	}
 	if *withSyncBack {
 		repeat += " -syncback"
 	}

@@ -119,6 +119,16 @@ func atEach(t *testing.T, names []string, s site, f func(v *vendorSite, name str
 	}
 }
 
+// atEachWithoutSummaries is like atEach, for a test in which every alert of a storm must arrive.
+func atEachWithoutSummaries(t *testing.T, names []string, f func(v *vendorSite, name string)) {
+	t.Parallel()
+	for _, name := range names {
+		t.Run(name, func(t *testing.T) {
+			withRecipe(t, printedRecipe(t, name).withoutSummaries(), site{}, func(v *vendorSite) { f(v, name) })
+		})
+	}
+}
+
 // shown is all text that a person can read about the newest alert, and its links.
 func (v *vendorSite) shown() (text string, links []string) {
 	switch {
@@ -233,7 +243,7 @@ func TestAChatNamesARiseAndARulesNewFault(t *testing.T) {
 
 func TestAChatIsToldOfAStormWithin90Seconds(t *testing.T) {
 	maxMessages := map[string]int{"slack": 16, "teams": 16, "google-chat": 50, "mattermost": 20}
-	atEach(t, slices.Sorted(maps.Keys(maxMessages)), site{}, func(v *vendorSite, name string) {
+	atEachWithoutSummaries(t, slices.Sorted(maps.Keys(maxMessages)), func(v *vendorSite, name string) {
 		v.group.Raise(diskFull) // so that the storm waits for the rate limit
 		v.pass(2 * time.Second)
 		var ids []string

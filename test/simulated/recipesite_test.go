@@ -49,6 +49,12 @@ func printedRecipes(t *testing.T) (all []recipe) {
 	return slices.DeleteFunc(all, func(r recipe) bool { return r["SyncBack"] != nil })
 }
 
+// withoutSummaries returns the entry for a test in which every alert of a storm must arrive.
+func (r recipe) withoutSummaries() recipe {
+	r["SummariseAfter"] = 0
+	return r
+}
+
 func syncBackRecipe(t *testing.T, typeName string) recipe {
 	return parseRecipes(t, "["+rig.SyncBackEntry(t, typeName)+"]")[0]
 }

@@ -31,7 +31,7 @@ func (v *vendorSite) pagesPromptly(during, limit time.Duration) {
 func TestEachAlertOfAStormGetsOneReminderInAnInterval(t *testing.T) {
 	n := testmain.Size(100, 2000)
 	interval := time.Duration(n) * 1800 * time.Millisecond
-	withRecipe(t, reminding(t, "pagerduty", int(interval.Minutes())), site{}, func(v *vendorSite) {
+	withRecipe(t, reminding(t, "pagerduty", int(interval.Minutes())).withoutSummaries(), site{}, func(v *vendorSite) {
 		ids := v.group.RaiseAll(slices.Repeat([]scomtest.Alert{unhealthyMonitor()}, n))
 		v.pass(interval - 10*time.Second)
 		v.pagesPromptly(interval-20*time.Second, 5*time.Second)

@@ -26,7 +26,7 @@ func withSyncBack(t *testing.T, typ string, s site, f func(v *vendorSite)) {
 		if typ != "" && r["Type"] != typ {
 			continue
 		}
-		t.Run(r.text("Type"), func(t *testing.T) { withRecipe(t, r, s, f) })
+		t.Run(r.text("Type"), func(t *testing.T) { withRecipe(t, r.withoutSummaries(), s, f) })
 	}
 }
 

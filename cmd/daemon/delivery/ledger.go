@@ -234,6 +234,5 @@ func (s sendRequests) Cancel(ctx context.Context, ids []alert.ID) error {
 // NewForecast returns a forecast of what a pipeline would send with cfg, if it continued the progress
 // that st holds for the named pipeline.
 func NewForecast(st *state.State, name string, cfg pipeline.Config, filter decide.Filter, mutes *mute.Set) *pipeline.Forecast {
-	progress := &termLedger{state: st, pipeline: name}
-	return pipeline.NewForecast(cfg, filter, progress.Position(), progress.Entry, asPollerMutes(mutes))
+	return pipeline.NewForecast(cfg, filter, &termLedger{state: st, pipeline: name}, asPollerMutes(mutes))
 }

@@ -142,6 +142,11 @@ func (e *effectCounter) isSentAnyway(a *alert.Alert) bool {
 	return opened || prediction.FailsAgain
 }
 
+// isSummarisedAnyway reports whether the settings in use hold back the alert too.
+func (e *effectCounter) isSummarisedAnyway(a *alert.Alert) bool {
+	return e.forecastInUse != nil && e.forecastInUse.Predict(a, e.wasInGroups(a)).Summarised
+}
+
 // isInGroups reports whether the alert is in the SCOM groups that the tried settings select.
 func (e *effectCounter) isInGroups(a *alert.Alert) bool { return e.inGroups == nil || e.inGroups[a.ID] }
 
@@ -156,6 +161,10 @@ func (e *effectCounter) add(a *alert.Alert) {
 	switch {
 	case prediction.Muted:
 		e.Muted++
+	case prediction.Summarised:
+		if !e.isSummarisedAnyway(a) {
+			e.Summarised++
+		}
 	case sent && e.isSentAnyway(a):
 		e.Waiting++
 	case sent, repeatIsNew:

@@ -36,9 +36,10 @@ func (r *DryRun) NoiseReport(ctx context.Context, days int, progress func(percen
 		}
 		source.encoders = append(source.encoders, filter)
 		selections = append(selections, Selection{
-			Name:   d.Name,
-			Filter: d.Filter,
-			Policy: delivery.PipelineConfig(r.tried, d, 0).Policy(filter),
+			Name:           d.Name,
+			Filter:         d.Filter,
+			SummariseAfter: r.tried.SendPolicy(d).SummariseAfter,
+			Policy:         delivery.PipelineConfig(r.tried, d, 0).Policy(filter),
 		})
 		if len(d.Groups) == 0 {
 			byGroup[""] = append(byGroup[""], i)

@@ -10,6 +10,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
+	"scomconnector/poller/summary"
 	"scomconnector/publisher/normalise"
 )
 
@@ -49,16 +50,19 @@ type NoiseReport struct {
 // DestinationNoise is one destination's part of a report. Its suggestions are based on the alerts
 // in Sent.
 type DestinationNoise struct {
-	Name           string             `json:"name"`
-	FilterTemplate string             `json:"filterTemplate"` // its Filter, with the word CLAUSE where a clause goes
-	HoldSeconds    float64            `json:"holdSeconds"`
-	Selected       int                `json:"selected"` // alerts that pass Filter, GlobalFilter, Computers and Groups
-	Sent           Tally              `json:"sent"`     // the selected alerts that outlast HoldSeconds
-	Names          []ClauseSuggestion `json:"names"`
-	Hosts          []ClauseSuggestion `json:"hosts"`
-	Recurring      []ClauseSuggestion `json:"recurring"`
-	Holds          []HoldSuggestion   `json:"holds"`
-	InexactReason  string             `json:"inexact,omitempty"` // why the counts may be too high
+	Name           string  `json:"name"`
+	FilterTemplate string  `json:"filterTemplate"` // its Filter, with the word CLAUSE where a clause goes
+	HoldSeconds    float64 `json:"holdSeconds"`
+	Selected       int     `json:"selected"` // alerts that pass Filter, GlobalFilter, Computers and Groups
+	Sent           Tally   `json:"sent"`     // the selected alerts that outlast HoldSeconds
+	// Notifications is how many of Sent, and of their summaries, would have reached people. It is
+	// absent if the destination gets no summaries.
+	Notifications int                `json:"notifications,omitempty"`
+	Names         []ClauseSuggestion `json:"names"`
+	Hosts         []ClauseSuggestion `json:"hosts"`
+	Recurring     []ClauseSuggestion `json:"recurring"`
+	Holds         []HoldSuggestion   `json:"holds"`
+	InexactReason string             `json:"inexact,omitempty"` // why the counts may be too high
 }
 
 // Tally is a number of alerts, and how many of them have severity Error.
@@ -91,8 +95,9 @@ type HoldSuggestion struct {
 
 // Selection holds the settings that decide which alerts a destination gets.
 type Selection struct {
-	Name, Filter string
-	Policy       decide.Policy
+	Name, Filter   string
+	Policy         decide.Policy
+	SummariseAfter int
 }
 
 // NoiseCounter builds a NoiseReport. It keeps one small summary of each alert, shared by all
@@ -110,9 +115,12 @@ type NoiseCounter struct {
 // alertSummary is the part of an alert that a NoiseCounter keeps.
 type alertSummary struct {
 	alertPattern
-	selected, sent uint64 // a bit for each destination; settings allow fewer than 64
-	severity       alert.Severity
-	closedWithin   [len(suggestedHolds)]bool // for each of suggestedHolds
+	selected, sent     uint64 // a bit for each destination; settings allow fewer than 64
+	severity           alert.Severity
+	priority           alert.Priority
+	isMonitorAlert     bool
+	raisedAt, closedAt alert.Millis              // closedAt is zero while it is open
+	closedWithin       [len(suggestedHolds)]bool // for each of suggestedHolds
 }
 
 // NewNoiseCounter returns a counter for the alerts that were raised since the given time.
@@ -144,32 +152,38 @@ func (n *NoiseCounter) Add(row alert.Row, destinations []int) error {
 		return nil
 	}
 
-	summary, known := n.alerts[a.ID]
+	kept, known := n.alerts[a.ID]
 	if !known {
 		// Normalise the texts as a Filter sees them.
 		name := normalise.OneLine(a.Name)
 		object := normalise.OneLine(a.ObjectDisplayName)
-		summary.alertPattern = alertPattern{
+		kept.alertPattern = alertPattern{
 			name:   n.intern(name),
 			host:   n.intern(strings.ToLower(normalise.HostOf(a))),
 			object: n.intern(object),
 		}
-		summary.severity = a.Severity
+		kept.severity = a.Severity
+		kept.priority = a.Priority
+		kept.isMonitorAlert = a.IsMonitorAlert
+		kept.raisedAt = alert.MillisOf(cmp.Or(a.TimeAdded, a.LastModified))
+		if a.Closed() {
+			kept.closedAt = max(a.ClosedAt(), kept.raisedAt)
+		}
 		for i, hold := range suggestedHolds {
-			summary.closedWithin[i] = closedInHold(a, hold)
+			kept.closedWithin[i] = closedInHold(a, hold)
 		}
 	}
 
 	for _, i := range destinations {
 		policy := &n.destinations[i].Policy
 		if _, wanted := policy.AsEvaluated(a); wanted {
-			summary.selected |= 1 << i
+			kept.selected |= 1 << i
 			if !closedInHold(a, policy.Hold) {
-				summary.sent |= 1 << i
+				kept.sent |= 1 << i
 			}
 		}
 	}
-	n.alerts[a.ID] = summary
+	n.alerts[a.ID] = kept
 	return nil
 }
 
@@ -215,11 +229,29 @@ func (n *NoiseCounter) destinationReport(selection Selection, bit uint64) Destin
 	selected, sent := n.count(bit, func(alertSummary) bool { return true })
 	report.Selected = selected
 	report.Sent = sent
+	if selection.SummariseAfter > 0 {
+		report.Notifications = n.countNotifications(selection, bit)
+	}
 	for i, hold := range suggestedHolds {
 		selected, sent = n.count(bit, func(a alertSummary) bool { return a.closedWithin[i] })
 		report.Holds = append(report.Holds, HoldSuggestion{HoldSeconds: hold.Seconds(), Closed: selected, Removes: sent})
 	}
 	return report
+}
+
+// countNotifications replays the destination's alerts through its summaries.
+func (n *NoiseCounter) countNotifications(selection Selection, bit uint64) int {
+	var history []summary.PastAlert
+	for id, a := range n.alerts {
+		if a.selected&bit != 0 {
+			history = append(history, summary.PastAlert{
+				ID: id, Name: *a.name, Host: *a.host, Object: *a.object,
+				Severity: a.severity, Priority: a.priority, IsMonitorAlert: a.isMonitorAlert,
+				RaisedAt: a.raisedAt, ClosedAt: a.closedAt,
+			})
+		}
+	}
+	return summary.CountNotifications(history, selection.SummariseAfter, selection.Policy.Hold)
 }
 
 func (n *NoiseCounter) count(bit uint64, matches func(alertSummary) bool) (selected int, sent Tally) {

@@ -3,6 +3,7 @@ package receiving
 import (
 	"slices"
 
+	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/lists"
 	"scomconnector/publisher/publishertest"
 )
@@ -57,8 +58,10 @@ func entryOfIncident(incident publishertest.Incident) entry {
 		Closed:   isResolved(incident),
 	}
 	label := "Open in SCOM"
-	if e.AlertID == "" {
+	if id, err := alert.ParseID(e.AlertID); err != nil {
 		label = "Open the status page"
+	} else if id.IsSummary() {
+		label = "List the held alerts"
 	}
 	e.Links = lists.Map(incident.Links, func(url string) link { return link{Label: label, URL: url} })
 	return e

@@ -43,9 +43,20 @@ var allFaults = slices.Concat(InitialFaults, []Fault{
 	lowDiskSpace("dc01", "C:", scomtest.Warning, 7),
 })
 
+// branchServers is more than twice the default of SummariseAfter, so that the summary lasts.
+const branchServers = 25
+
+// stormFaults returns the faults of a branch office whose switch has failed.
+func stormFaults() (faults []Fault) {
+	for i := range branchServers {
+		faults = append(faults, deadServer(fmt.Sprintf("branch%02d", i+1)))
+	}
+	return faults
+}
+
 // Servers returns the full names of the site's servers, sorted.
 func Servers() []string {
-	names := lists.Map(allFaults, func(f Fault) string { return f.server })
+	names := lists.Map(slices.Concat(allFaults, stormFaults()), func(f Fault) string { return f.server })
 	slices.Sort(names)
 	return slices.Compact(names)
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/scom/scomtest"
 )
@@ -20,6 +21,9 @@ const (
 	changeInterval = 15 * time.Second
 	// maxOpen limits the open alerts, so that they fit on a screen or two.
 	maxOpen = 9
+	// The storm begins when a visitor has had time to read the first alerts.
+	stormDelay  = time.Minute
+	stormLength = 5 * time.Minute
 )
 
 // Site simulates a few servers that one SCOM management group monitors. It is not safe for
@@ -65,6 +69,20 @@ func (s *Site) Run(ctx context.Context) {
 		} else {
 			s.closeAlert(s.open[0].alertID)
 		}
+	}
+}
+
+// RunStorm lets a branch office fail once. It may be called while Run is running.
+func (s *Site) RunStorm(ctx context.Context) {
+	if !retry.Sleep(ctx, stormDelay) {
+		return
+	}
+	ids := lists.Map(stormFaults(), func(f Fault) string { return s.group.Raise(f.alert) })
+	if !retry.Sleep(ctx, stormLength) {
+		return
+	}
+	for _, id := range ids {
+		s.closeAlert(id)
 	}
 }
 

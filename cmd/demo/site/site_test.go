@@ -44,3 +44,20 @@ func TestTheSiteKeepsAFewDifferentAlertsOpen(t *testing.T) {
 		}
 	})
 }
+
+func TestTheStormComesOnceAndEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		group := scomtest.New(scomtest.Options{})
+		site.New(group).RunStorm(t.Context())
+
+		alerts := group.Snapshot()
+		for _, a := range alerts {
+			if a.Name != alerts[0].Name || a.ResolutionState != scomtest.Closed || !slices.Contains(site.Servers(), a.ObjectDisplayName) {
+				t.Errorf("want a closed alert of one name on a server of the site, got %+v", a)
+			}
+		}
+		if len(alerts) != 25 {
+			t.Errorf("the demo announces 25 alerts, and raises %d", len(alerts))
+		}
+	})
+}
