@@ -92,6 +92,11 @@ func (r *reader) applyMuteChanges() {
 	if begun && r.pipeline.policy.WithdrawsWaiting() {
 		r.rereadQueuedAlerts()
 	}
+	if begun { // a summary must not page for muted alerts
+		for _, s := range r.summaries.All() {
+			r.rereadMembers(s)
+		}
+	}
 }
 
 // rereadQueuedAlerts schedules a query by ID for each open alert that has a queued event, so that a

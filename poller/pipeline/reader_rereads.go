@@ -50,7 +50,7 @@ const (
 	rereadQueuedEvent                             // the alert's queued event must be canceled if maintenance mode begins
 	rereadForNewMute                              // the alert's queued event must be canceled if a new mute covers it
 	rereadForReminder                             // a reminder is due
-	rereadHeld                                    // a summary holds the alert, and is over, or a mute has changed
+	rereadHeld                                    // a summary holds the alert, and is over, or a mute has begun
 	rereadDeferredEnd                             // a resolve or close waits until the pager's queue is shorter
 )
 

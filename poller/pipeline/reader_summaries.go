@@ -17,8 +17,7 @@ import (
 // summaries is the reader's state for summaries.
 type summaries struct {
 	*summary.Tracker
-	committed    []ledger.Summary
-	checkedMutes muteStamp // the mutes with which the held alerts were last read
+	committed []ledger.Summary
 }
 
 // SummaryStatus describes one summary.
@@ -31,7 +30,7 @@ type SummaryStatus struct {
 func newSummaries(p *Pipeline) summaries {
 	stored := p.ledger.Flags().Summaries
 	cfg := summary.Config{Destination: p.cfg.Name, Limit: p.cfg.SummariseAfter, Policy: &p.policy, Label: p.labelOf}
-	return summaries{Tracker: summary.NewTracker(cfg, stored), committed: stored, checkedMutes: p.muteStamp()}
+	return summaries{Tracker: summary.NewTracker(cfg, stored), committed: stored}
 }
 
 // labelOf returns the alert's host and object, as in its title.
@@ -65,9 +64,6 @@ func (r *reader) advanceSummaries(ctx context.Context) {
 	if r.upToDate() && !r.retries.failing() {
 		r.summaries.Advance(r.scomNow())
 	}
-	stamp := r.pipeline.muteStamp()
-	mutesChanged := stamp != r.summaries.checkedMutes
-	r.summaries.checkedMutes = stamp
 
 	var changed []alert.ID
 	for _, s := range r.summaries.All() {
@@ -75,7 +71,7 @@ func (r *reader) advanceSummaries(ctx context.Context) {
 		if known.Parked { // nobody has got it, so it stands for nothing
 			s.Release()
 		}
-		if s.IsReleased() || mutesChanged {
+		if s.IsReleased() {
 			r.rereadMembers(s)
 		}
 		if r.needsEvent(s, known.Last) {
