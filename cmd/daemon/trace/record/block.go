@@ -25,6 +25,17 @@ const (
 	maxBlockBytes = 64 << 20
 )
 
+// A text table begins with the titles: the hosts, names and objects. A search needs only these, and
+// with many destinations the reasons of their Filters are far larger.
+//
+// The size of the titles follows titlesMarker. Together they have the form of a text of 11 bytes
+// that no entry uses, so releases up to 0.7.0 can read the block. Their own blocks have no such
+// header, and mix the titles with the other texts.
+const (
+	titlesMarker      = "\x0b\x00titles"
+	titlesHeaderBytes = len(titlesMarker) + 4
+)
+
 var (
 	magic           = []byte("SCR1")
 	crcTable        = crc32.MakeTable(crc32.Castagnoli)
@@ -84,41 +95,19 @@ type blockEncoder struct {
 
 // encode appends a block of the entries to dst. first is the number of the first entry.
 func (enc *blockEncoder) encode(dst []byte, entries []Entry, first uint64) []byte {
-	if enc.textIndex == nil {
-		enc.textIndex = map[string]uint64{}
-	}
-
 	start := len(dst)
 	dst = append(dst, make([]byte, headerBytes)...)
 	header := blockHeader{count: len(entries), first: first}
 	header.from, header.to = entries[0].timeSpan()
-
-	clear(enc.textIndex)
-	enc.plain = enc.plain[:0]
-	enc.rows = enc.rows[:0]
-	var previous [len(textRow{})]string
-	var row textRow
 	for i := range entries {
 		e := &entries[i]
 		from, to := e.timeSpan()
 		header.from = min(header.from, from)
 		header.to = max(header.to, to)
 		dst = append(dst, e.ID[:]...)
-		for column, text := range e.texts() {
-			if i > 0 && *text == previous[column] { // most texts repeat those of the previous entry
-				continue
-			}
-			index, known := enc.textIndex[*text]
-			if !known {
-				index = uint64(len(enc.textIndex))
-				enc.textIndex[*text] = index
-				enc.plain = append(binary.AppendUvarint(enc.plain, uint64(len(*text))), *text...)
-			}
-			row[column] = index
-			previous[column] = *text
-		}
-		enc.rows = append(enc.rows, row)
 	}
+
+	enc.buildTextTable(entries)
 	before := len(dst)
 	dst = enc.deflate(dst)
 	header.textBytes = len(dst) - before
@@ -145,6 +134,44 @@ func (enc *blockEncoder) encode(dst []byte, entries []Entry, first uint64) []byt
 	header.size = len(dst) - start
 	header.writeTo(dst[start:])
 	return dst
+}
+
+// buildTextTable puts the entries' distinct texts into enc.plain, and their positions into enc.rows.
+func (enc *blockEncoder) buildTextTable(entries []Entry) {
+	if enc.textIndex == nil {
+		enc.textIndex = map[string]uint64{}
+	}
+	clear(enc.textIndex)
+	enc.rows = slices.Grow(enc.rows[:0], len(entries))[:len(entries)]
+
+	enc.plain = append(enc.plain[:0], titlesMarker...)
+	enc.plain = append(enc.plain, 0, 0, 0, 0) // the size of the titles
+	enc.addTexts(entries, titleColumns[:])
+	binary.LittleEndian.PutUint32(enc.plain[len(titlesMarker):], uint32(len(enc.plain)-titlesHeaderBytes))
+	enc.addTexts(entries, otherColumns[:])
+}
+
+// addTexts adds the texts of the given columns to the text table.
+func (enc *blockEncoder) addTexts(entries []Entry, columns []int) {
+	var previous [len(textRow{})]string
+	for i := range entries {
+		texts := entries[i].texts()
+		for _, column := range columns {
+			text := *texts[column]
+			if i > 0 && text == previous[column] { // most texts repeat those of the previous entry
+				enc.rows[i][column] = enc.rows[i-1][column]
+				continue
+			}
+			index, known := enc.textIndex[text]
+			if !known {
+				index = uint64(len(enc.textIndex)) + 1 // the header of the titles is text 0
+				enc.textIndex[text] = index
+				enc.plain = append(binary.AppendUvarint(enc.plain, uint64(len(text))), text...)
+			}
+			enc.rows[i][column] = index
+			previous[column] = text
+		}
+	}
 }
 
 // writeTo fills in the header at the start of the encoded block b, including the checksum.

@@ -10,44 +10,90 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// blockDecoder decodes blocks, and reuses its buffers.
+// blockDecoder decodes blocks, and reuses its buffers. Decompressing takes most of the time, so it
+// can read the titles or the columns alone, which may show that a block is not needed.
 type blockDecoder struct {
+	block     []byte // as it is on disk
 	inflater  io.ReadCloser
 	textTable bytes.Buffer
 	columns   bytes.Buffer
-	lowerCase []byte // scratch space for matching
 
 	texts        [][]byte  // slices of textTable
-	termMasks    []uint64  // for each text, a bit for each search term that it contains
 	selected     []int     // positions of the entries to decode
 	selectedRows []textRow // the text indexes of those entries
 }
 
-func (d *blockDecoder) inflate(into *bytes.Buffer, b []byte) error {
+// startInflating points d.inflater at a compressed section.
+func (d *blockDecoder) startInflating(section []byte) error {
 	if d.inflater == nil {
-		d.inflater = flate.NewReader(bytes.NewReader(b))
-	} else if err := d.inflater.(flate.Resetter).Reset(bytes.NewReader(b), nil); err != nil {
-		return err
+		d.inflater = flate.NewReader(bytes.NewReader(section))
+		return nil
 	}
-	into.Reset()
-	n, err := into.ReadFrom(io.LimitReader(d.inflater, maxBlockBytes))
-	if err == nil && n == maxBlockBytes {
-		err = errCorruptBlock
+	return d.inflater.(flate.Resetter).Reset(bytes.NewReader(section), nil)
+}
+
+// inflateUpTo appends at most limit further bytes of the current section to the buffer.
+func (d *blockDecoder) inflateUpTo(into *bytes.Buffer, limit int) error {
+	_, err := into.ReadFrom(io.LimitReader(d.inflater, int64(min(limit, maxBlockBytes))))
+	if err == nil && into.Len() >= maxBlockBytes {
+		return errCorruptBlock
 	}
 	return err
 }
 
-// readTexts decompresses the text table of a block.
-func (d *blockDecoder) readTexts(h *blockHeader, b []byte) error {
-	start := headerBytes + h.count*len(alert.ID{})
-	return d.inflate(&d.textTable, b[start:start+h.textBytes])
+// inflate replaces the buffer's content by the first limit bytes of a compressed section.
+func (d *blockDecoder) inflate(into *bytes.Buffer, section []byte, limit int) error {
+	into.Reset()
+	if err := d.startInflating(section); err != nil {
+		return err
+	}
+	return d.inflateUpTo(into, limit)
 }
 
-// decodeEntries returns the entries of a block, after readTexts. If want is not nil, it decodes
-// only the entries that want selects. A search spends most of its time here, so the other entries
-// are skipped without allocating memory.
+func textSection(h *blockHeader, b []byte) []byte {
+	return b[headerBytes+h.count*len(alert.ID{}):][:h.textBytes]
+}
+
+// readTitles returns the part of a block's text table that has the hosts, names and objects. The
+// caller may modify it.
+func (d *blockDecoder) readTitles(h *blockHeader, b []byte) ([]byte, error) {
+	if err := d.inflate(&d.textTable, textSection(h, b), titlesHeaderBytes); err != nil {
+		return nil, err
+	}
+	size := maxBlockBytes
+	if field, found := bytes.CutPrefix(d.textTable.Bytes(), []byte(titlesMarker)); found && len(field) == 4 {
+		size = int(min(binary.LittleEndian.Uint32(field), maxBlockBytes))
+	}
+	err := d.inflateUpTo(&d.textTable, size)
+	return d.textTable.Bytes(), err
+}
+
+// readColumns decompresses a block's numbers and text indexes.
+func (d *blockDecoder) readColumns(h *blockHeader, b []byte) error {
+	return d.inflate(&d.columns, b[headerBytes+h.count*len(alert.ID{})+h.textBytes:], maxBlockBytes)
+}
+
+// numbers returns each entry's value in one of the numberColumns, after readColumns.
+func (d *blockDecoder) numbers(h *blockHeader, column int) ([]int64, error) {
+	rest := skipVarints(d.columns.Bytes(), column*h.count)
+	values := make([]int64, h.count)
+	value := int64(0)
+	for i := range values {
+		delta, used := binary.Varint(rest)
+		if used <= 0 {
+			return nil, fmt.Errorf("%w: its numbers end early", errCorruptBlock)
+		}
+		value += delta
+		values[i] = value
+		rest = rest[used:]
+	}
+	return values, nil
+}
+
+// decodeEntries returns the entries of a block, after readColumns. If want is not nil, it decodes
+// only the entries that want selects, and skips the others without allocating memory.
 func (d *blockDecoder) decodeEntries(h *blockHeader, b []byte, want func(i int, row textRow) bool) ([]Entry, error) {
-	if err := d.inflate(&d.columns, b[headerBytes+h.count*len(alert.ID{})+h.textBytes:]); err != nil {
+	if err := d.inflate(&d.textTable, textSection(h, b), maxBlockBytes); err != nil {
 		return nil, err
 	}
 	if err := d.splitTexts(); err != nil {
@@ -106,19 +152,17 @@ func (d *blockDecoder) selectRows(h *blockHeader, indexes []byte, want func(i in
 // one string.
 func (d *blockDecoder) fillIDsAndTexts(entries []Entry, h *blockHeader, b []byte) {
 	ids := alertIDBytes(h, b)
-	interned := map[uint64]string{}
+	interned := make([]string, len(d.texts))
 	for k, i := range d.selected {
 		e := &entries[k]
 		copy(e.ID[:], ids[i*len(e.ID):])
 		e.Number = h.first + uint64(i)
 		for column, field := range e.texts() {
 			index := d.selectedRows[k][column]
-			text, ok := interned[index]
-			if !ok {
-				text = string(d.texts[index])
-				interned[index] = text
+			if interned[index] == "" {
+				interned[index] = string(d.texts[index])
 			}
-			*field = text
+			*field = interned[index]
 		}
 	}
 }
@@ -181,7 +225,7 @@ func (d *blockDecoder) decode(h *blockHeader, b []byte) ([]Entry, error) {
 	if err := verifyBlock(h, b); err != nil {
 		return nil, err
 	}
-	if err := d.readTexts(h, b); err != nil {
+	if err := d.readColumns(h, b); err != nil {
 		return nil, err
 	}
 	return d.decodeEntries(h, b, nil)

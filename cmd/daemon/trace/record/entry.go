@@ -53,6 +53,11 @@ const (
 	objectColumn = 7
 )
 
+var (
+	titleColumns = [...]int{hostColumn, nameColumn, objectColumn}
+	otherColumns = [...]int{2, 3, 4, 5, 6}
+)
+
 // texts returns pointers to the entry's string fields, in the order on disk. A block stores the
 // indexes before objectColumn row by row, followed by all objects. The blocks of releases up
 // to 0.5.0 end after the rows.
@@ -72,6 +77,13 @@ func milliseconds(d time.Duration) int64 { return int64(d / time.Millisecond) }
 // repeatCauseShift places the eight bits of RepeatCause in the column of flags, because an earlier
 // release ignores unknown bits there, but could not read another column.
 const repeatCauseShift = 16
+
+// The positions in numberColumns that are read alone.
+const (
+	atColumn      = 0
+	ageColumn     = 1 // At minus LastModified
+	outcomeColumn = 6
+)
 
 // numberColumns defines the format on disk, together with Entry.texts. A different set of columns
 // needs a different magic.

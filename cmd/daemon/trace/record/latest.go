@@ -38,7 +38,7 @@ func (r *Record) ForEachLatest(ctx context.Context, since alert.Millis, each fun
 		}
 		entries := src.tail
 		if entries == nil {
-			b, err := src.readBlock()
+			b, err := decoder.readBlock(&src)
 			if err == nil {
 				entries, err = decoder.decode(&src.blockHeader, b)
 			}

@@ -3,6 +3,7 @@ package record
 import (
 	"bytes"
 	"encoding/hex"
+	"slices"
 	"strings"
 
 	"scomconnector/poller/alert"
@@ -30,20 +31,29 @@ func termsOf(words []string) []term {
 	return terms
 }
 
-// matcher matches decoded entries. It caches the result for each text, since texts repeat often.
-type matcher struct{ termMasks map[string]uint64 }
+// matcher matches entries with the terms of a query. It caches the result for each text, since
+// texts repeat often.
+type matcher struct {
+	terms     []term
+	termMasks map[string]uint64
+}
+
+func newMatcher(words []string) *matcher {
+	return &matcher{terms: termsOf(words), termMasks: map[string]uint64{}}
+}
 
 // matches reports whether each term occurs in the entry's host, name, object or ID.
-func (m *matcher) matches(e *Entry, terms []term) bool {
-	if len(terms) == 0 {
+func (m *matcher) matches(e *Entry) bool {
+	if len(m.terms) == 0 {
 		return true
 	}
-	mask := m.termMask(e.Host, terms) | m.termMask(e.Name, terms) | m.termMask(e.Object, terms)
-	for i, t := range terms {
-		if mask&(1<<i) != 0 {
-			continue
-		}
-		if t.idDigits == "" || !strings.Contains(hex.EncodeToString(e.ID[:]), t.idDigits) {
+	return m.hasAllTerms(m.termMask(e.Host)|m.termMask(e.Name)|m.termMask(e.Object), e.ID[:])
+}
+
+// hasAllTerms reports whether each term has its bit in mask, or occurs in the ID.
+func (m *matcher) hasAllTerms(mask uint64, id []byte) bool {
+	for i, t := range m.terms {
+		if mask&(1<<i) == 0 && !hasID(id, t.idDigits) {
 			return false
 		}
 	}
@@ -54,16 +64,16 @@ func (m *matcher) matches(e *Entry, terms []term) bool {
 const maxCachedMasks = 100_000
 
 // termMask returns a bit for each term that text contains.
-func (m *matcher) termMask(text string, terms []term) uint64 {
+func (m *matcher) termMask(text string) uint64 {
 	if mask, known := m.termMasks[text]; known {
 		return mask
 	}
-	if m.termMasks == nil || len(m.termMasks) > maxCachedMasks {
-		m.termMasks = map[string]uint64{}
+	if len(m.termMasks) > maxCachedMasks {
+		clear(m.termMasks)
 	}
 	mask := uint64(0)
 	lower := strings.ToLower(text)
-	for i, t := range terms {
+	for i, t := range m.terms {
 		if strings.Contains(lower, string(t.text)) {
 			mask |= 1 << i
 		}
@@ -72,60 +82,77 @@ func (m *matcher) termMask(text string, terms []term) uint64 {
 	return mask
 }
 
-// decodeMatching returns the entries of a block in which each term occurs in the host, the name,
-// the object or the ID.
-func (d *blockDecoder) decodeMatching(h *blockHeader, b []byte, terms []term) ([]Entry, error) {
-	if err := d.readTexts(h, b); err != nil {
+// mayMatchBlock reports whether each term may occur in a block's titles or IDs.
+func (m *matcher) mayMatchBlock(d *blockDecoder, h *blockHeader, b []byte) (bool, error) {
+	if len(m.terms) == 0 {
+		return true, nil
+	}
+	titles, err := d.readTitles(h, b)
+	if err != nil {
+		return false, err
+	}
+	lowerASCII(titles)
+	occursNowhere := func(t term) bool {
+		mayBeInTitles := bytes.Contains(titles, t.text) || bytes.ContainsFunc(t.text, notASCII)
+		return !mayBeInTitles && !hasID(alertIDBytes(h, b), t.idDigits)
+	}
+	return !slices.ContainsFunc(m.terms, occursNowhere), nil
+}
+
+// decodeMatching returns the entries of a block that match, and have one of the outcomes. Without
+// outcomes, any will do.
+func (m *matcher) decodeMatching(d *blockDecoder, h *blockHeader, b []byte, outcomes []alert.Outcome) ([]Entry, error) {
+	if mayMatch, err := m.mayMatchBlock(d, h, b); !mayMatch {
 		return nil, err
 	}
-	if len(terms) == 0 {
-		return d.decodeEntries(h, b, nil)
-	}
-
-	// Skip the block without decoding it if a term occurs nowhere.
-	d.lowerCase = append(d.lowerCase[:0], d.textTable.Bytes()...)
-	lowerASCII(d.lowerCase)
-	for _, t := range terms {
-		if !bytes.Contains(d.lowerCase, t.text) && !bytes.ContainsFunc(t.text, notASCII) &&
-			!hasID(alertIDBytes(h, b), t.idDigits) {
-			return nil, nil
-		}
-	}
-
-	if err := d.splitTexts(); err != nil {
+	if err := d.readColumns(h, b); err != nil {
 		return nil, err
 	}
-	d.computeTermMasks(terms)
+	recorded, err := d.numbers(h, outcomeColumn)
+	isWanted := func(outcome int64) bool {
+		return len(outcomes) == 0 || slices.Contains(outcomes, alert.Outcome(outcome))
+	}
+	if !slices.ContainsFunc(recorded, isWanted) {
+		return nil, err
+	}
+
 	ids := alertIDBytes(h, b)
+	masks := blockMasks{matcher: m, decoder: d}
 	return d.decodeEntries(h, b, func(i int, row textRow) bool {
-		mask := d.termMasks[row[hostColumn]] | d.termMasks[row[nameColumn]] | d.termMasks[row[objectColumn]]
-		for k, t := range terms {
-			if mask&(1<<k) == 0 && !hasID(ids[i*len(alert.ID{}):(i+1)*len(alert.ID{})], t.idDigits) {
-				return false
-			}
-		}
-		return true
+		id := ids[i*len(alert.ID{}):][:len(alert.ID{})]
+		return isWanted(recorded[i]) && m.hasAllTerms(masks.ofTitle(&row), id)
 	})
 }
 
-// computeTermMasks determines which of a block's texts contain which terms.
-func (d *blockDecoder) computeTermMasks(terms []term) {
-	d.termMasks = append(d.termMasks[:0], make([]uint64, len(d.texts))...)
-	for k, t := range terms {
-		needsUnicodeFolding := bytes.ContainsFunc(t.text, notASCII)
-		for i, word := range d.texts {
-			if needsUnicodeFolding {
-				word = []byte(strings.ToLower(string(word)))
-			} else {
-				d.lowerCase = append(d.lowerCase[:0], word...)
-				lowerASCII(d.lowerCase)
-				word = d.lowerCase
-			}
-			if bytes.Contains(word, t.text) {
-				d.termMasks[i] |= 1 << k
-			}
-		}
+// blockMasks caches the termMask of each text of one block by its position, which is faster than by
+// the text itself.
+type blockMasks struct {
+	matcher *matcher
+	decoder *blockDecoder
+	masks   []uint64
+	isKnown []bool
+}
+
+// ofTitle returns a bit for each term that occurs in an entry's host, name or object.
+func (c *blockMasks) ofTitle(row *textRow) (mask uint64) {
+	if len(c.matcher.terms) == 0 {
+		return 0
 	}
+	texts := c.decoder.texts
+	if c.masks == nil {
+		c.masks = make([]uint64, len(texts))
+		c.isKnown = make([]bool, len(texts))
+	}
+
+	for _, column := range titleColumns {
+		index := row[column]
+		if !c.isKnown[index] {
+			c.masks[index] = c.matcher.termMask(string(texts[index]))
+			c.isKnown[index] = true
+		}
+		mask |= c.masks[index]
+	}
+	return mask
 }
 
 func notASCII(r rune) bool { return r > 127 }

@@ -3,6 +3,7 @@ package record
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"strings"
 
@@ -22,17 +23,19 @@ func (r *Record) Recent(ctx context.Context, n int, prefix string) SearchResult 
 	for _, src := range r.sources(0, 0) {
 		entries := src.tail
 		if entries == nil { // a tail has no reliable end time, so it is always read
-			if len(result.Alerts) == n && src.to < result.Alerts[n-1].Match.LastModified {
+			oldestKept := alert.Millis(math.MinInt64)
+			if len(result.Alerts) == n {
+				oldestKept = result.Alerts[n-1].Match.LastModified
+			}
+			if src.to < oldestKept {
 				continue
 			}
 			if ctx.Err() != nil {
 				result.StoppedAt = max(result.StoppedAt, src.to, 1)
 				continue
 			}
-			b, err := src.readBlock()
-			if err == nil {
-				entries, err = decoder.decode(&src.blockHeader, b)
-			}
+			var err error
+			entries, err = decoder.decodeChangedSince(&src, oldestKept)
 			if err != nil && fileExists(src.path) {
 				result.CorruptBlocks++
 			}
@@ -52,6 +55,32 @@ func (r *Record) Recent(ctx context.Context, n int, prefix string) SearchResult 
 		slices.SortStableFunc(a.Entries, func(a, b Entry) int { return cmp.Compare(a.At, b.At) })
 	}
 	return result
+}
+
+// decodeChangedSince returns the block's entries whose LastModified is not before since. After a
+// change of the settings, many new blocks are only about old changes.
+func (d *blockDecoder) decodeChangedSince(src *entrySource, since alert.Millis) ([]Entry, error) {
+	h := &src.blockHeader
+	b, err := d.readBlock(src)
+	if err != nil {
+		return nil, err
+	}
+	if err := d.readColumns(h, b); err != nil {
+		return nil, err
+	}
+	times, timesErr := d.numbers(h, atColumn)
+	ages, agesErr := d.numbers(h, ageColumn)
+	if err := cmp.Or(timesErr, agesErr); err != nil {
+		return nil, err
+	}
+
+	isRecent := func(i int, _ textRow) bool { return alert.Millis(times[i]-ages[i]) >= since }
+	for i := range h.count {
+		if isRecent(i, textRow{}) {
+			return d.decodeEntries(h, b, isRecent)
+		}
+	}
+	return nil, nil
 }
 
 // IsMinorUpdate reports whether the entry is a change of an open alert that was too small to be

@@ -23,6 +23,9 @@ const (
 	pruneInterval = time.Minute
 	// maxQueueEntries limits the entries that wait for Run to write them.
 	maxQueueEntries = 16 * entriesPerBlock
+	// maxRestoredEntries limits the entries about recurring changes that fill the Cache at the start,
+	// because the queue is not written meanwhile. 30,000 open alerts at 32 destinations fit.
+	maxRestoredEntries = 1_000_000
 )
 
 // Config sets where a record is stored and how much it keeps.
@@ -154,9 +157,13 @@ func (r *Record) Append(e Entry) {
 
 // fillCache fills the Cache from the newest entries.
 func (r *Record) fillCache(ctx context.Context) {
+	recurring := 0
 	r.scan(ctx, &Query{}, func(e *Entry) bool {
 		r.cfg.Cache.restore(e)
-		return !r.cfg.Cache.isFull()
+		if e.Outcome.CanRecur() {
+			recurring++
+		}
+		return recurring < maxRestoredEntries && !r.cfg.Cache.isFull()
 	})
 }
 

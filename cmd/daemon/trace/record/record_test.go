@@ -381,7 +381,8 @@ func FuzzBlock(f *testing.F) {
 		var u blockDecoder
 		b = b[:h.size]
 		_ = hasID(alertIDBytes(&h, b), "0123456789")
-		if u.readTexts(&h, b) == nil {
+		_, _ = newMatcher([]string{"sql"}).decodeMatching(&u, &h, b, nil)
+		if u.readColumns(&h, b) == nil {
 			_, _ = u.decodeEntries(&h, b, nil)
 		}
 	})

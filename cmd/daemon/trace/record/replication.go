@@ -37,7 +37,7 @@ func (r *Record) ExportFrom(number uint64) (blocks []byte, more bool) {
 			if len(blocks)+blk.size > maxExportBytes && len(blocks) > 0 {
 				return blocks, true
 			}
-			b, err := (&entrySource{blockHeader: blk.blockHeader, path: seg.path, offset: blk.offset}).readBlock()
+			b, err := decoder.readBlock(&entrySource{blockHeader: blk.blockHeader, path: seg.path, offset: blk.offset})
 			complete := true
 			if err == nil && (blk.first < number || blk.size > maxExportBytes) {
 				first := max(blk.first, number)

@@ -11,21 +11,23 @@ import (
 )
 
 // scan calls visit for each entry that matches the query's terms and time range, until visit
-// returns false. It goes newest first, block by block, so the order across nodes is approximate. If
-// ctx is done first, stoppedAt is how far back it got. corrupt counts the unreadable blocks.
+// returns false. It may skip entries without one of the neededOutcomes, and reuses the entry.
+//
+// It goes newest first, block by block, so the order across nodes is approximate. If ctx is done
+// first, stoppedAt is how far back it got. corrupt counts the unreadable blocks.
 func (r *Record) scan(ctx context.Context, q *Query, visit func(*Entry) bool) (stoppedAt alert.Millis, corrupt int) {
-	terms := termsOf(q.Words)
+	match := newMatcher(q.Words)
 	var decoder blockDecoder
-	var tailMatcher matcher
+	var e Entry // a copy, because a tail must not be modified
 	for _, src := range r.sources(q.From, q.To) {
 		if ctx.Err() != nil {
 			return cmp.Or(src.to, 1), corrupt
 		}
 		entries := src.tail
 		if entries == nil {
-			b, err := src.readBlock()
+			b, err := decoder.readBlock(&src)
 			if err == nil {
-				entries, err = decoder.decodeMatching(&src.blockHeader, b, terms)
+				entries, err = match.decodeMatching(&decoder, &src.blockHeader, b, q.neededOutcomes())
 			}
 			if err != nil {
 				if fileExists(src.path) { // otherwise it was pruned in the meantime
@@ -35,13 +37,13 @@ func (r *Record) scan(ctx context.Context, q *Query, visit func(*Entry) bool) (s
 			}
 		}
 		for i := len(entries) - 1; i >= 0; i-- {
-			e := entries[i]
+			e = entries[i]
 			from, to := e.timeSpan()
 			isTooLate := q.To != 0 && from > q.To
 			if isTooLate || to < q.From {
 				continue
 			}
-			if src.tail != nil && !tailMatcher.matches(&e, terms) {
+			if src.tail != nil && !match.matches(&e) {
 				continue
 			}
 			e.Node = src.node
@@ -93,14 +95,15 @@ func (r *Record) sources(from, to alert.Millis) []entrySource {
 	return sources
 }
 
-// readBlock reads the block from disk and verifies it.
-func (src *entrySource) readBlock() ([]byte, error) {
+// readBlock reads a block from disk and verifies it. The result is valid until the next call.
+func (d *blockDecoder) readBlock(src *entrySource) ([]byte, error) {
 	f, err := os.Open(src.path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	b := make([]byte, src.size)
+	d.block = slices.Grow(d.block[:0], src.size)
+	b := d.block[:src.size]
 	if _, err := f.ReadAt(b, src.offset); err != nil {
 		return nil, err
 	}

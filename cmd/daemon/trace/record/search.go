@@ -132,6 +132,17 @@ func (r *Record) Search(ctx context.Context, q Query) SearchResult {
 	return result
 }
 
+// neededOutcomes returns the outcomes of the entries that a search must see, or nil for all.
+func (q *Query) neededOutcomes() []alert.Outcome {
+	switch {
+	case q.OnlyOpen: // an entry with any outcome can end an alert
+		return nil
+	case q.IncludeNotFound && len(q.Outcomes) > 0:
+		return append([]alert.Outcome{alert.OutcomeDelivered}, q.Outcomes...)
+	}
+	return q.Outcomes
+}
+
 // selects applies the conditions of a query that scan does not check.
 func (q *Query) selects(e *Entry) bool {
 	isWantedNotFound := q.IncludeNotFound && e.IsNotFound()
@@ -249,7 +260,7 @@ func (r *Record) readRemaining(decoder *blockDecoder, src *entrySource, c *colle
 		return rest, markers, nil
 	}
 
-	b, err := src.readBlock()
+	b, err := decoder.readBlock(src)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -271,7 +282,7 @@ func (r *Record) readRemaining(decoder *blockDecoder, src *entrySource, c *colle
 		return nil, cachedMarkers.entries(), nil
 	}
 
-	if err := decoder.readTexts(&src.blockHeader, b); err != nil {
+	if err := decoder.readColumns(&src.blockHeader, b); err != nil {
 		return nil, nil, err
 	}
 	entries, err := decoder.decodeEntries(&src.blockHeader, b, func(i int, _ textRow) bool {

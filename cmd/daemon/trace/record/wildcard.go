@@ -4,8 +4,7 @@ import "strings"
 
 // Matches reports whether the entry matches all Words of the query.
 func (q *Query) Matches(e *Entry) bool {
-	var m matcher
-	return m.matches(e, termsOf(q.Words)) && q.matchesWildcards(e)
+	return newMatcher(q.Words).matches(e) && q.matchesWildcards(e)
 }
 
 // literals returns the lower-case parts of a word between its wildcards.
