@@ -20,11 +20,15 @@ type evaluator struct {
 	entryEnv entryMappingFields // used instead of alertEnv for SCOM events
 	// filterEnv and mappingEnv point into alertEnv or entryEnv, and are passed to the VM.
 	filterEnv, mappingEnv any
+	filterFieldNames      []string // of each field of filterEnv; reading the tags for each alert is slow
 }
 
 func (l *language) newEvaluator(cfg *Config) *evaluator {
 	ev := &evaluator{cfg: cfg}
 	ev.vm.MemoryBudget = maxCreatedBytes // the VM's default would refuse what budget allows
+	for field := range l.rowType.Fields() {
+		ev.filterFieldNames = append(ev.filterFieldNames, field.Tag.Get("expr"))
+	}
 	ev.filterEnv = &ev.alertEnv.fields
 	ev.mappingEnv = &ev.alertEnv
 	if l == &scomEventLanguage {

@@ -114,8 +114,7 @@ func (n *Normaliser) failedConditions(s *selector, a *alert.Alert, limit int) []
 func (ev *evaluator) fieldValues(names []string, limit int) []FieldValue {
 	var values []FieldValue
 	fields := reflect.ValueOf(ev.filterEnv).Elem()
-	for i := range fields.NumField() {
-		name := fields.Type().Field(i).Tag.Get("expr")
+	for i, name := range ev.filterFieldNames {
 		if name == "description" || name == "data" || name == "knowledge" || !slices.Contains(names, name) {
 			continue
 		}
