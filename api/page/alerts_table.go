@@ -79,13 +79,8 @@ func (a Alerts) Table() alertTable {
 		table.Columns = names
 	}
 
-	for len(lines) > 0 {
-		n := 1
-		for n < len(lines) && lines[n].Alert == lines[0].Alert {
-			n++
-		}
-		table.Rows = append(table.Rows, a.newAlertRow(lines[:n], names))
-		lines = lines[n:]
+	for _, ofAlert := range a.Trace.ByAlert() {
+		table.Rows = append(table.Rows, a.newAlertRow(ofAlert, names))
 	}
 
 	if len(table.Rows) == 1 {
@@ -97,7 +92,7 @@ func (a Alerts) Table() alertTable {
 // destinationNames returns the destinations that occur in lines. Configured destinations come
 // first, in the order of the settings, and the others follow by name.
 func destinationNames(configured []v1.Pipeline, lines []v1.TracedAlert) []string {
-	names := lists.Unique(lists.Map(lines, func(line v1.TracedAlert) string { return outcomeOf(&line).Where }))
+	names := lists.Unique(lists.Map(lines, func(line v1.TracedAlert) string { return line.Destination() }))
 	rank := func(name string) int {
 		if i := slices.IndexFunc(configured, func(p v1.Pipeline) bool {
 			return strings.HasSuffix(p.Name, "/"+name)
@@ -112,8 +107,7 @@ func destinationNames(configured []v1.Pipeline, lines []v1.TracedAlert) []string
 
 // outcomeOf returns the outcome to display for one line of a search result.
 func outcomeOf(traced *v1.TracedAlert) outcome {
-	_, name, _ := strings.Cut(traced.Pipeline, "/")
-	o := outcome{Fate: traced.Fate, Word: traced.Word, Where: cmp.Or(name, traced.Pipeline)}
+	o := outcome{Fate: traced.Fate, Word: traced.Word, Where: traced.Destination()}
 	// Do not show "Delivered" if the destination has accepted only an earlier change of the alert.
 	latestUnconfirmed := traced.LatestDelivery == v1.DeliveryUnconfirmed || traced.LatestDelivery == v1.DeliveryNone
 	if o.Fate == v1.TracedDelivered && !traced.Removed && latestUnconfirmed {
@@ -163,8 +157,9 @@ func (a Alerts) newAlertRow(lines []v1.TracedAlert, names []string) alertRow {
 		row.DescriptionURL = "/alerts?q=" + row.ID
 	}
 
-	urgency := []string{v1.TracedQuiet, v1.TracedNone, v1.TracedHeld, v1.TracedMuted, v1.TracedLate,
-		v1.TracedWaiting, v1.TracedParked}
+	// The least urgent first. Where each team has a Filter, most destinations filter an alert out.
+	urgency := []string{v1.TracedHeld, v1.TracedDelivered, v1.TracedQuiet, v1.TracedNone, v1.TracedMuted,
+		v1.TracedLate, v1.TracedWaiting, v1.TracedParked}
 	slices.SortFunc(row.Lines, func(a, b outcomeLine) int {
 		return cmp.Or(slices.Index(urgency, b.Fate)-slices.Index(urgency, a.Fate),
 			slices.Index(names, a.Where)-slices.Index(names, b.Where))

@@ -1,6 +1,10 @@
 package v1
 
-import "time"
+import (
+	"cmp"
+	"strings"
+	"time"
+)
 
 // The values of TracedAlert.Fate: the outcome of an alert at one destination.
 const (
@@ -58,6 +62,18 @@ type Trace struct {
 	Since    time.Time     `json:"since,omitzero"` // the beginning of the record
 }
 
+// ByAlert splits Alerts into the lines of each alert.
+func (t Trace) ByAlert() (alerts [][]TracedAlert) {
+	begin := 0
+	for end := 1; end <= len(t.Alerts); end++ {
+		if end == len(t.Alerts) || t.Alerts[end].Alert != t.Alerts[begin].Alert {
+			alerts = append(alerts, t.Alerts[begin:end])
+			begin = end
+		}
+	}
+	return alerts
+}
+
 // Two values of TracedAlert.Word, the outcome's label. Both mean that the destination has the
 // alert. They can accompany another Fate than TracedDelivered, because Fate refers to the alert's
 // last change, which may not have been sent.
@@ -102,6 +118,12 @@ type TracedAlert struct {
 	// Description is read from SCOM, and may be shortened. It is set only in the first result of a
 	// search by ID.
 	Description string `json:"description,omitempty"`
+}
+
+// Destination returns the destination's name: Pipeline without the stream.
+func (a *TracedAlert) Destination() string {
+	_, name, _ := strings.Cut(a.Pipeline, "/")
+	return cmp.Or(name, a.Pipeline)
 }
 
 // TracedVersion is one state of an alert in SCOM.

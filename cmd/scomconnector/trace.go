@@ -32,7 +32,7 @@ Exit code: 0 if the search ran, even if nothing matched.`,
   scomconnector trace --last 1h --what filtered`,
 	}
 	flags := cmd.Flags()
-	all := flags.Bool("all", false, "also print every step of each alert, with its time")
+	all := flags.Bool("all", false, "explain every destination, and print every step with its time")
 	last := flags.String("last", "", "`SPAN` search only this much recent time: 30m, 6h, 7d")
 	from := flags.String("from", "", "`TIME` search from this time: "+v1.MomentForms)
 	to := flags.String("to", "", "`TIME` search up to this time")

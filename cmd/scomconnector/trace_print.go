@@ -8,12 +8,15 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 // Layout of the output of trace.
 const (
 	traceIndent = 16  // column at which the text about an alert begins
 	traceWidth  = 110 // column at which lines are wrapped
+	// maxExplained is the most destinations with the same outcome that are explained one by one.
+	maxExplained = 3
 )
 
 func printTrace(t terminal, found v1.Trace, all bool) {
@@ -21,34 +24,9 @@ func printTrace(t terminal, found v1.Trace, all bool) {
 		fmt.Fprintf(t.out, "%s\n\n", wrapTraceText(found.Now, 0))
 	}
 	fmt.Fprintf(t.out, "%s\n", wrapTraceText(found.Summary, 0))
-	for i, alert := range found.Alerts {
-		fmt.Fprintf(t.out, "\n%-*s %s\n", traceIndent-1, strings.ToUpper(v1.OneLine(alert.Word)),
-			wrapTraceText(alert.Title(), traceIndent))
-		printLine := func(text string) {
-			if text != "" {
-				fmt.Fprintf(t.out, "%*s%s\n", traceIndent, "", wrapTraceText(text, traceIndent))
-			}
-		}
-		printLine(alert.About)
-		if alert.Alert != "" {
-			printLine("ID " + alert.Alert)
-		}
-		if alert.Description != "" {
-			printLine("Description: " + alert.Description)
-		}
-		firstLineOfAlert := i == 0 || found.Alerts[i-1].Alert != alert.Alert
-		if firstLineOfAlert {
-			printLine(alert.Link)
-		}
-		printLine(human.Join(" ", alert.Answer, alert.Why))
-		if alert.Do != "" {
-			printLine("Action: " + alert.Do)
-		}
-		if all {
-			for _, s := range alert.Steps {
-				printLine(s.Clock + "  " + s.Text)
-			}
-		}
+	for _, lines := range found.ByAlert() {
+		fmt.Fprintln(t.out)
+		printTracedAlert(t, lines, all)
 	}
 
 	if found.More > 0 {
@@ -59,6 +37,65 @@ func printTrace(t terminal, found v1.Trace, all bool) {
 		fmt.Fprint(t.out, " --all shows every step.")
 	}
 	fmt.Fprintln(t.out)
+}
+
+// printTracedAlert prints one alert's paragraph, with its destinations grouped by outcome. The
+// first outcome is the most urgent, and labels the title.
+func printTracedAlert(t terminal, lines []v1.TracedAlert, all bool) {
+	first := &lines[0]
+	printTraceLine(t, first.Word, first.Title())
+	printTraceLine(t, "", first.About)
+	if first.Alert != "" {
+		printTraceLine(t, "", "ID "+first.Alert)
+	}
+	if first.Description != "" {
+		printTraceLine(t, "", "Description: "+first.Description)
+	}
+	printTraceLine(t, "", first.Link)
+
+	label := ""
+	for i, word := range lists.Unique(lists.Map(lines, func(line v1.TracedAlert) string { return line.Word })) {
+		if i > 0 {
+			label = word
+		}
+		group := lists.Filter(lines, func(line v1.TracedAlert) bool { return line.Word == word })
+		switch isForOtherTeams := i > 0 && group[0].Fate == v1.TracedHeld; {
+		case all || len(group) <= maxExplained:
+			printExplanations(t, label, group, all)
+		case isForOtherTeams:
+			printTraceLine(t, label, "At "+destinationsInWords(group)+".")
+		default:
+			printExplanations(t, label, group[:1], false)
+			printTraceLine(t, "", "The outcome is the same at "+destinationsInWords(group[1:])+".")
+		}
+	}
+}
+
+// printExplanations explains the outcome at each of the destinations. Only the first gets the label.
+func printExplanations(t terminal, label string, lines []v1.TracedAlert, withSteps bool) {
+	for _, line := range lines {
+		printTraceLine(t, label, human.Join(" ", line.Answer, line.Why))
+		label = ""
+		if line.Do != "" {
+			printTraceLine(t, "", "Action: "+line.Do)
+		}
+		if withSteps {
+			for _, step := range line.Steps {
+				printTraceLine(t, "", step.Clock+"  "+step.Text)
+			}
+		}
+	}
+}
+
+func destinationsInWords(lines []v1.TracedAlert) string {
+	return human.List(lists.Map(lines, func(line v1.TracedAlert) string { return line.Destination() }), "and")
+}
+
+// printTraceLine prints text at traceIndent, with the label before it. It prints nothing if both are empty.
+func printTraceLine(t terminal, label, text string) {
+	if label != "" || text != "" {
+		fmt.Fprintf(t.out, "%-*s %s\n", traceIndent-1, strings.ToUpper(v1.OneLine(label)), wrapTraceText(text, traceIndent))
+	}
 }
 
 // quotedCommand matches a scomconnector command between backticks. wrapTraceText removes the

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -33,5 +34,42 @@ func TestTracePrintsAnAlertsDescriptionAndItsLinkOnce(t *testing.T) {
 	}}, false)
 	if got := out.String(); !strings.Contains(got, " Description: The disk is full.\uFFFD\n") || strings.Count(got, link) != 1 {
 		t.Errorf("got\n%s", got)
+	}
+}
+
+// tracedAt returns an alert's lines with the same outcome at each of the destinations.
+func tracedAt(fate, word string, destinations ...string) (lines []v1.TracedAlert) {
+	for _, name := range destinations {
+		lines = append(lines, v1.TracedAlert{
+			Alert: "1", Name: "disk full", Pipeline: "alerts/" + name, Fate: fate, Word: word, Answer: "About " + name + ".",
+		})
+	}
+	return lines
+}
+
+func TestTraceGroupsAnAlertsDestinationsByOutcome(t *testing.T) {
+	found := v1.Trace{Alerts: slices.Concat(
+		tracedAt(v1.TracedMuted, "Muted", "m1", "m2", "m3", "m4"),
+		tracedAt(v1.TracedDelivered, "Delivered", "d1", "d2"),
+		tracedAt(v1.TracedHeld, "Filtered out", "f1", "f2", "f3", "f4"),
+	)}
+	const want = `MUTED           disk full
+                ID 1
+                About m1.
+                The outcome is the same at m2, m3 and m4.
+DELIVERED       About d1.
+                About d2.
+FILTERED OUT    At f1, f2, f3 and f4.`
+
+	var out strings.Builder
+	printTrace(terminal{out: &out}, found, false)
+	if got := strings.TrimSpace(out.String()); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+
+	out.Reset()
+	printTrace(terminal{out: &out}, found, true)
+	if got := out.String(); strings.Count(got, "About ") != len(found.Alerts) {
+		t.Errorf("with --all, got\n%s\nwant every destination explained", got)
 	}
 }

@@ -159,19 +159,18 @@ func searchHandler(search func(context.Context, v1.TraceQuery) (v1.Trace, error)
 // truncateTrace drops whole alerts from the end, until the rest fits into a response between nodes.
 // It always keeps the first alert.
 func truncateTrace(found v1.Trace) v1.Trace {
-	lines := found.Alerts
 	size := 0
-	for begin, end := 0, 0; begin < len(lines); begin = end {
-		for end < len(lines) && lines[end].Alert == lines[begin].Alert {
-			end++
-		}
-		text, _ := json.Marshal(lines[begin:end]) // an error recurs when the response is encoded
+	keptLines := 0
+	for _, lines := range found.ByAlert() {
+		text, _ := json.Marshal(lines) // an error recurs when the response is encoded
 		size += len(text)
-		if size > maxResponseBytes && begin > 0 {
-			found.Alerts = found.Alerts[:min(begin, len(found.Alerts))]
+		if size > maxResponseBytes && keptLines > 0 {
 			found.More++
+		} else {
+			keptLines += len(lines)
 		}
 	}
+	found.Alerts = found.Alerts[:keptLines]
 	return found
 }
 

@@ -73,7 +73,7 @@ func (t *tracer) linesFor(a record.Alert, lookup LookupResult) []v1.TracedAlert 
 		return nil
 	}
 
-	slices.SortStableFunc(lines, byUrgency)
+	slices.SortStableFunc(lines, func(a, b v1.TracedAlert) int { return rankIn(lineOrder, &a) - rankIn(lineOrder, &b) })
 	if _, byID := t.alertID(); byID && streamOf(lines[0].Pipeline) == streamAlerts {
 		details := t.lookUpDetails(a.ID)
 		lines[0].About = human.Join("; ", lines[0].About, describeRule(details))

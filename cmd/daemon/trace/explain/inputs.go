@@ -152,8 +152,19 @@ func (inputs *Inputs) destinationsOf(stream string) []Destination {
 
 // isMoogsoft reports whether "Moogsoft" names the pipeline's destination and no other.
 func (inputs *Inputs) isMoogsoft(pipeline string) bool {
-	lams := slices.DeleteFunc(inputs.destinationsOf(streamOf(pipeline)), func(d Destination) bool { return !d.IsLAM })
-	return len(lams) == 1 && lams[0].Pipeline == pipeline
+	stream := streamOf(pipeline)
+	isLAM := false
+	for i := range inputs.Destinations {
+		d := &inputs.Destinations[i]
+		if !d.IsLAM || streamOf(d.Pipeline) != stream {
+			continue
+		}
+		if d.Pipeline != pipeline {
+			return false
+		}
+		isLAM = true
+	}
+	return isLAM
 }
 
 // sentenceSubject names a pipeline's destination for the beginning of a sentence.

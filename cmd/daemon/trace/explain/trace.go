@@ -21,6 +21,7 @@ import (
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 // maxListedAlerts limits the alerts in a result. Each comes with all its lines.
@@ -70,7 +71,9 @@ func Explain(q Query, inputs Inputs, search SearchFunc) v1.Trace {
 		return result
 	}
 
-	slices.SortStableFunc(alerts, func(a, b []v1.TracedAlert) int { return byUrgency(a[0], b[0]) })
+	slices.SortStableFunc(alerts, func(a, b []v1.TracedAlert) int {
+		return rankIn(alertOrder, &a[0]) - rankIn(alertOrder, &b[0])
+	})
 	result.Summary = joinSentences(t.summarize(alerts), t.openSearchNote())
 	result.Searched = joinSentences(result.Searched, t.skippedAlertsNote())
 	result.Alerts = slices.Concat(alerts[:min(len(alerts), maxListedAlerts)]...)
@@ -116,18 +119,28 @@ func (t *tracer) find(search SearchFunc) {
 	found.CorruptBlocks = max(found.CorruptBlocks, more.CorruptBlocks)
 }
 
-// outcomeOrder is the order of a result's lines. Outcomes that need attention come first.
-var outcomeOrder = []string{v1.TracedParked, v1.TracedWaiting, v1.TracedMuted, v1.TracedHeld, v1.TracedLate,
-	v1.TracedDelivered, v1.TracedQuiet, v1.TracedNone}
+// alertOrder is the order of a result's alerts, by the outcome of their first line. Outcomes that
+// need attention come first.
+var alertOrder = []string{v1.TracedParked, v1.TracedWaiting, v1.TracedMuted, v1.TracedHeld, skippedOpen,
+	v1.TracedLate, v1.TracedDelivered, v1.TracedQuiet, v1.TracedNone}
 
-func byUrgency(a, b v1.TracedAlert) int {
-	rank := func(line v1.TracedAlert) int {
-		if line.Fate == v1.TracedNone && line.Do != "" { // skipped, and still open
-			return slices.Index(outcomeOrder, v1.TracedHeld)
-		}
-		return slices.Index(outcomeOrder, line.Fate)
+// lineOrder is the order of one alert's lines. A Filter that excludes the alert comes after the
+// destinations that select it, because that is how alerts are routed to teams.
+var lineOrder = []string{v1.TracedParked, v1.TracedWaiting, v1.TracedMuted, skippedOpen,
+	v1.TracedLate, v1.TracedDelivered, v1.TracedQuiet, v1.TracedHeld, v1.TracedNone}
+
+// skippedOpen stands in these orders for an alert that was skipped, and is still open.
+const skippedOpen = "skipped"
+
+// rankIn returns the line's position in the order. A removed destination comes last.
+func rankIn(order []string, line *v1.TracedAlert) int {
+	switch {
+	case line.Removed:
+		return len(order)
+	case line.Fate == v1.TracedNone && line.Do != "":
+		return slices.Index(order, skippedOpen)
 	}
-	return cmp.Compare(rank(a), rank(b))
+	return slices.Index(order, line.Fate)
 }
 
 // summarize returns the sentences above the result. They count each alert once, by the worst of its
@@ -148,16 +161,20 @@ func (t *tracer) summarize(alerts [][]v1.TracedAlert) string {
 	deliveredTo := "Moogsoft"
 	notSentTo := "Moogsoft"
 	var unpaged, denied, filtered, unconfirmed, outdated int
-	for _, lines := range alerts {
+	isRouted := false
+	for _, all := range alerts {
+		configured := lists.Filter(all, func(a v1.TracedAlert) bool { return !a.Removed })
+		lines := withoutRouting(configured)
+		isRouted = isRouted || len(lines) < len(configured)
 		anyLine := func(matches func(v1.TracedAlert) bool) bool {
-			return slices.ContainsFunc(lines, func(a v1.TracedAlert) bool { return !a.Removed && matches(a) })
+			return slices.ContainsFunc(lines, matches)
 		}
-		if anyLine(func(a v1.TracedAlert) bool { return !t.isMoogsoft(a.Pipeline) }) {
+		if slices.ContainsFunc(configured, func(a v1.TracedAlert) bool { return !t.isMoogsoft(a.Pipeline) }) {
 			deliveredTo = "all destinations"
 			notSentTo = "one or more destinations"
 		}
 		switch {
-		case !anyLine(func(v1.TracedAlert) bool { return true }):
+		case len(lines) == 0:
 			return text // the alert's stream has no destination any more
 		case anyLine(func(a v1.TracedAlert) bool { return a.Word == wordResolveOnly }):
 			unpaged++
@@ -175,6 +192,10 @@ func (t *tracer) summarize(alerts [][]v1.TracedAlert) string {
 		}):
 			outdated++
 		}
+	}
+
+	if isRouted {
+		deliveredTo = "each destination that has not filtered " + human.Plural(len(alerts), "it", "them") + " out"
 	}
 
 	subjectFor := func(n int) string {
@@ -211,6 +232,15 @@ func (t *tracer) summarize(alerts [][]v1.TracedAlert) string {
 		text += " " + subjectFor(len(alerts)) + " delivered to " + deliveredTo + "."
 	}
 	return text
+}
+
+// withoutRouting drops the lines of the destinations that filter an alert out, if another
+// destination selects it. That is no fault, but how alerts are routed to teams.
+func withoutRouting(lines []v1.TracedAlert) []v1.TracedAlert {
+	if len(lines) == 0 || lines[0].Fate == v1.TracedHeld { // see lineOrder
+		return lines
+	}
+	return lists.Filter(lines, func(a v1.TracedAlert) bool { return a.Fate != v1.TracedHeld })
 }
 
 // describeCoverage names the nodes whose records were searched, and any gaps.
