@@ -57,7 +57,19 @@ func (s *State) ConfigVersionNumber() uint64 {
 func (s *State) ConfigSum() ConfigSum {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.configs.current().configSum()
+	current := s.configs.current()
+	last := s.lastSummed.Load()
+	if last == nil || !bytes.Equal(last.text, current.Text) { // instant if they are the same slice
+		last = &summedText{text: current.Text, sum: current.Sum()}
+		s.lastSummed.Store(last)
+	}
+	return ConfigSum{Version: current.Version, Sum: last.sum}
+}
+
+// summedText caches the checksum of the settings, which each pipeline needs several times a second.
+type summedText struct {
+	text []byte
+	sum  uint64
 }
 
 // ConfigHistory lists the versions that are kept, newest first.

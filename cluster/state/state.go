@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"scomconnector/poller/kit/human"
 )
@@ -16,6 +17,8 @@ type State struct {
 	outboxNotifier        notifier // close requests changed; fired after the change, with mu held
 	pipelineSetupNotifier notifier // a pipeline was rewound, or the settings changed
 	sendRequestNotifier   notifier // a send request was added
+
+	lastSummed atomic.Pointer[summedText]
 }
 
 // contents holds all replicated data, so that Restore can replace it at once.
