@@ -50,11 +50,21 @@ func cutPrefixFold(text, prefix string) (rest string, found bool) {
 // cutAfterFold returns the text that follows the first occurrence of part, in any letter case.
 func cutAfterFold(text, part string) (rest string, found bool) {
 	for start := range text {
+		if part != "" && differInAnyCase(text[start], part[0]) {
+			continue
+		}
 		if rest, found := cutPrefixFold(text[start:], part); found {
 			return rest, true
 		}
 	}
 	return "", part == ""
+}
+
+// differInAnyCase is a quick test for two ASCII characters that cannot match. The two cases of a
+// letter differ in one bit.
+func differInAnyCase(a, b byte) bool {
+	const caseBit = 'a' - 'A'
+	return a < utf8.RuneSelf && b < utf8.RuneSelf && a|caseBit != b|caseBit
 }
 
 // hasSuffixFold is strings.HasSuffix in any letter case.

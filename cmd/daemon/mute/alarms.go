@@ -8,8 +8,8 @@ func (s *Set) AlarmsMutedUntil(t time.Time) (end time.Time) {
 	if s == nil {
 		return end
 	}
-	for _, r := range s.all {
-		if r.Alarms && r.lastEnd(t).After(end) {
+	for _, r := range s.ofAlarms {
+		if r.lastEnd(t).After(end) {
 			end = r.lastEnd(t)
 		}
 	}

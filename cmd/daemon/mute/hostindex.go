@@ -1,14 +1,12 @@
 package mute
 
 import (
-	"iter"
 	"slices"
 	"strings"
 	"sync"
 	"unicode/utf8"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/kit/lists"
 	"scomconnector/publisher/normalise"
 )
 
@@ -23,12 +21,12 @@ type hostIndex struct {
 	byName   map[string][]*Rule // by exact host name, in lower case
 	patterns []*Rule            // rules whose host has a wildcard, or cannot be a key of byName
 
-	mu             sync.RWMutex // guards patternsByHost
-	patternsByHost map[normalise.ComputerNames][]*Rule
+	mu          sync.Mutex // guards rulesByHost
+	rulesByHost map[normalise.ComputerNames][]*Rule
 }
 
 func newHostIndex(rules []Rule) *hostIndex {
-	index := &hostIndex{byName: map[string][]*Rule{}, patternsByHost: map[normalise.ComputerNames][]*Rule{}}
+	index := &hostIndex{byName: map[string][]*Rule{}, rulesByHost: map[normalise.ComputerNames][]*Rule{}}
 	for i := range rules {
 		r := &rules[i]
 		key, ascii := appendLower(nil, r.Host)
@@ -45,67 +43,54 @@ func newHostIndex(rules []Rule) *hostIndex {
 	return index
 }
 
-// rulesFor yields the rules that select the alert's host. It may yield a rule twice.
-func (x *hostIndex) rulesFor(a *alert.Alert) iter.Seq[*Rule] {
-	return func(yield func(*Rule) bool) {
-		names := normalise.ComputerNamesOf(a)
-		for _, rules := range [...][]*Rule{x.anyHost, x.matchingPatterns(names), x.matchingNames(names)} {
-			for _, r := range rules {
-				if !yield(r) {
-					return
-				}
-			}
-		}
-	}
-}
-
-// matchingPatterns tries the patterns only once for each host, because every destination reads
-// every alert, and a host has many alerts.
-func (x *hostIndex) matchingPatterns(names normalise.ComputerNames) []*Rule {
+// rulesFor returns the rules that select the alert's host. The result is read-only, and may have
+// a rule twice.
+//
+// The patterns are tried only once for each host, because every destination reads every alert, and
+// a host has many alerts.
+func (x *hostIndex) rulesFor(a *alert.Alert) []*Rule {
+	names := normalise.ComputerNamesOf(a)
 	if len(x.patterns) == 0 {
-		return nil
-	}
-	x.mu.RLock()
-	matching, cached := x.patternsByHost[names]
-	x.mu.RUnlock()
-	if cached {
-		return matching
-	}
-
-	matching = lists.Filter(x.patterns, func(r *Rule) bool { return r.host.MatchesAnyName(names) })
-	for i, name := range names {
-		names[i] = strings.Clone(name) // so that no row stays in memory
+		return x.findRules(names)
 	}
 
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if len(x.patternsByHost) >= maxCachedHosts {
-		clear(x.patternsByHost)
+	rules, cached := x.rulesByHost[names]
+	if cached {
+		return rules
 	}
-	x.patternsByHost[names] = matching
-	return matching
+
+	rules = x.findRules(names)
+	if len(x.rulesByHost) >= maxCachedHosts {
+		clear(x.rulesByHost)
+	}
+	for i, name := range names {
+		names[i] = strings.Clone(name) // so that no row stays in memory
+	}
+	x.rulesByHost[names] = rules
+	return rules
 }
 
-func (x *hostIndex) matchingNames(names normalise.ComputerNames) (matching []*Rule) {
-	if len(x.byName) == 0 {
-		return nil
-	}
-	var buffer [64]byte
-	for i, name := range names {
-		if name == "" || slices.Contains(names[:i], name) {
-			continue
-		}
-		key, ascii := appendLower(buffer[:0], name)
-		if !ascii {
-			continue
-		}
-		for _, r := range x.byName[string(key)] {
-			if r.host.MatchesAnyName(names) { // a host with a domain is not compared with every name
-				matching = append(matching, r)
+// findRules is rulesFor without the cache.
+func (x *hostIndex) findRules(names normalise.ComputerNames) []*Rule {
+	rules := slices.Clip(x.anyHost) // so that append copies it
+	addMatching := func(candidates []*Rule) {
+		for _, r := range candidates {
+			if r.host.MatchesAnyName(names) {
+				rules = append(rules, r)
 			}
 		}
 	}
-	return matching
+
+	addMatching(x.patterns)
+	var buffer [64]byte
+	for _, name := range names {
+		if key, ascii := appendLower(buffer[:0], name); ascii && name != "" {
+			addMatching(x.byName[string(key)])
+		}
+	}
+	return rules
 }
 
 // appendLower appends name in lower case. It fails at a non-ASCII character, for which lower case
