@@ -16,6 +16,7 @@ type evaluator struct {
 	cfg      *Config
 	vm       vm.VM
 	budget   budget
+	omitsID  bool // no expression reads the alert's ID, whose formatting allocates memory
 	alertEnv mappingFields
 	entryEnv entryMappingFields // used instead of alertEnv for SCOM events
 	// filterEnv and mappingEnv point into alertEnv or entryEnv, and are passed to the VM.
@@ -54,7 +55,6 @@ func (ev *evaluator) loadAlert(a *alert.Alert, host, group string) {
 	custom := &a.CustomFields
 	workflow := cmp.Or(a.Workflow, &alert.Workflow{})
 	ev.alertEnv.fields = fields{
-		ID:              a.ID.String(),
 		Name:            a.Name,
 		Description:     a.Description,
 		Category:        a.Category,
@@ -98,6 +98,9 @@ func (ev *evaluator) loadAlert(a *alert.Alert, host, group string) {
 		ManagementPack:  workflow.ManagementPack,
 		TargetClass:     workflow.TargetClass,
 		Knowledge:       workflow.Knowledge,
+	}
+	if !ev.omitsID {
+		ev.alertEnv.ID = a.ID.String()
 	}
 }
 

@@ -16,7 +16,8 @@ type filter struct {
 	*expression
 	// byOperands returns a condition that evaluates the operands of the filter's logical operators
 	// one by one. Few alerts need that, so it is compiled on first use.
-	byOperands func() conditionFunc
+	byOperands   func() conditionFunc
+	usesWorkflow bool
 }
 
 func (l *language) newFilter(text string) (*filter, error) {
@@ -24,16 +25,17 @@ func (l *language) newFilter(text string) (*filter, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &filter{expression: x, byOperands: sync.OnceValue(func() conditionFunc {
+	byOperands := sync.OnceValue(func() conditionFunc {
 		tree, _ := parser.Parse(text) // cannot fail: the text has just been compiled
 		return l.compileOperands(tree.Node)
-	})}, nil
+	})
+	return &filter{expression: x, byOperands: byOperands, usesWorkflow: x.workflowNeed() != alert.NeedNothing}, nil
 }
 
 // evaluateFilter evaluates f for the loaded alert. The result is mayBeEither if it depends on
 // workflow fields that have not been looked up.
 func (ev *evaluator) evaluateFilter(f *filter, input filterInput) (truthSet, error) {
-	lacksFields := input.workflowMissing && f.workflowNeed() != alert.NeedNothing
+	lacksFields := input.workflowMissing && f.usesWorkflow
 	if lacksFields || input.withInstance != "" {
 		if got := f.byOperands()(ev, input); got != mayBeEither || lacksFields {
 			return got, nil

@@ -87,7 +87,7 @@ func (n *Normaliser) failedConditions(s *selector, a *alert.Alert, limit int) []
 
 	var failed []FailedCondition
 	for _, cond := range s.conditions() {
-		if a.Workflow == nil && cond.filter.workflowNeed() != alert.NeedNothing {
+		if a.Workflow == nil && cond.filter.usesWorkflow {
 			continue
 		}
 		if result, err := ev.evaluateFilter(cond.filter, filterInput{hostNames: names}); err != nil ||

@@ -76,6 +76,7 @@ type Normaliser struct {
 	mapping         []mappingEntry
 	keys            keySpec
 	computers       []Computer
+	shared          *SharedResults // nil outside a preview
 
 	readsTitle, readsLink bool // the mapping may read event.title, event.link
 
@@ -99,7 +100,11 @@ func Compile(cfg Config) (*Normaliser, error) {
 	if cfg.ForSCOMEvents {
 		n.language = &scomEventLanguage
 	}
-	n.evaluators.New = func() any { return n.language.newEvaluator(&n.cfg) }
+	n.evaluators.New = func() any {
+		ev := n.language.newEvaluator(&n.cfg)
+		ev.omitsID = !n.usesField("id")
+		return ev
+	}
 	n.events.New = func() any { return new(Event) }
 
 	var faults, mappingFaults, computerFaults []error
@@ -141,6 +146,12 @@ func Compile(cfg Config) (*Normaliser, error) {
 	return n, nil
 }
 
+// usesField reports whether a filter or the Mapping reads the field.
+func (n *Normaliser) usesField(name string) bool {
+	return slices.ContainsFunc(n.selectors, func(s *selector) bool { return slices.Contains(s.uses, name) }) ||
+		slices.ContainsFunc(n.mapping, func(m mappingEntry) bool { return slices.Contains(m.expr.uses, name) })
+}
+
 // FaultsOf returns the faults in an error from Compile.
 func FaultsOf(err error) []*Fault {
 	if f, ok := err.(*Fault); ok { //nolint:errorlint // walks the tree itself
@@ -170,9 +181,14 @@ func (n *Normaliser) evaluate(a *alert.Alert) truthSet {
 	if n.computers != nil && !matchesAnyComputer(n.computers, a) {
 		return mayBeFalse
 	}
+	var sharedResults []truthSet
+	if n.shared != nil && len(n.selectors) > 0 {
+		sharedResults = n.shared.resultsFor(a)
+	}
+
 	combined := mayBeTrue
 	for _, s := range n.selectors {
-		result := n.evaluateSelector(s, a)
+		result := n.evaluateShared(s, a, sharedResults)
 		if result == mayBeFalse {
 			return mayBeFalse
 		}

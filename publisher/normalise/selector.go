@@ -26,6 +26,7 @@ type selector struct {
 	key        string // FilterKey or GlobalFilterKey
 	text       string
 	usesHost   bool
+	sharedSlot int               // see SharedResults
 	conditions func() []conjunct // compiled on first use, since only WhyFiltered needs them
 }
 

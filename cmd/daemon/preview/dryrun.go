@@ -36,6 +36,8 @@ type DryRun struct {
 	mutesInUse             *mute.List        // the mutes with the settings in use; nil outside a node
 	triedVersion           uint64            // the version number that the tried settings would get: the version in use plus one
 	groupInUse, triedGroup string            // the name of SCOM's management group with the current and the tried settings
+
+	filterResults normalise.SharedResults // of all encoders of the run
 }
 
 // OpenDryRun logs on to the SCOM that the tried settings name. It is for commands that run outside

@@ -34,6 +34,7 @@ func (r *DryRun) NoiseReport(ctx context.Context, days int, progress func(percen
 		if err != nil {
 			return NoiseReport{}, err
 		}
+		r.filterResults.Share(filter)
 		source.encoders = append(source.encoders, filter)
 		selections = append(selections, Selection{
 			Name:           d.Name,

@@ -271,12 +271,14 @@ func (r *DryRun) newTrial(d settings.Destination, from settings.Origin) (*Trial,
 	if err != nil {
 		return nil, err
 	}
+	r.filterResults.Share(tried)
 	var inUse *normalise.Normaliser
 	if from.LastSettings != nil {
 		inUse, err = normalise.Compile(delivery.EventConfig(r.node, from.LastSettings, r.groupInUse, from.Destination, normalise.MaxEventBytes))
 		if err != nil {
 			return nil, err
 		}
+		r.filterResults.Share(inUse)
 	}
 	compare := NewTrial
 	if d.Stream == settings.StreamEvents {

@@ -1,0 +1,88 @@
+package normalise
+
+import "scomconnector/poller/alert"
+
+// maxSharedForms limits the forms of one alert in SharedResults. A filter may see an alert as it is,
+// as it was when new, and as it would be after maintenance mode.
+const maxSharedForms = 8
+
+// SharedResults lets Normalisers evaluate each distinct filter only once for the current alert. A
+// preview passes each alert to up to four Normalisers of each destination, which mostly have equal
+// filters. The zero value is ready to use.
+type SharedResults struct {
+	slots   map[filterKey]int // positions in sharedForm.results
+	forms   [maxSharedForms]sharedForm
+	used    int // the forms of the current alert
+	alertID alert.ID
+}
+
+// filterKey holds everything besides the alert that a filter's result depends on.
+type filterKey struct {
+	text, managementGroup         string
+	endsAtResolved, forSCOMEvents bool
+}
+
+type sharedForm struct {
+	alert   alert.Alert
+	results []truthSet // zero until the filter has been evaluated
+}
+
+// Share makes the Normaliser use the shared results. Afterwards, only one goroutine may use the
+// Normalisers that share them.
+func (r *SharedResults) Share(n *Normaliser) {
+	if r.slots == nil {
+		r.slots = map[filterKey]int{}
+	}
+	for _, s := range n.selectors {
+		key := filterKey{
+			text:            s.text,
+			managementGroup: n.cfg.ManagementGroup,
+			endsAtResolved:  n.cfg.EndsAtResolved,
+			forSCOMEvents:   n.cfg.ForSCOMEvents,
+		}
+		if _, known := r.slots[key]; !known {
+			r.slots[key] = len(r.slots)
+		}
+		s.sharedSlot = r.slots[key]
+	}
+	n.shared = r
+	r.used = 0 // the forms have too few results
+}
+
+// resultsFor returns the results so far for an alert with exactly these fields.
+func (r *SharedResults) resultsFor(a *alert.Alert) []truthSet {
+	rawHostOf(a) // it stores the host in the alert, which must not make the alert differ later
+	if a.ID != r.alertID || r.used == maxSharedForms {
+		r.alertID = a.ID
+		r.used = 0
+	}
+	for i := range r.used {
+		if form := &r.forms[i]; form.alert == *a {
+			return form.results
+		}
+	}
+
+	form := &r.forms[r.used]
+	r.used++
+	form.alert = *a
+	form.results = append(form.results[:0], make([]truthSet, len(r.slots))...)
+	return form.results
+}
+
+// evaluateShared is evaluateSelector with a cache. A filter that fails is evaluated each time, so
+// that every Normaliser counts its own errors.
+func (n *Normaliser) evaluateShared(s *selector, a *alert.Alert, results []truthSet) truthSet {
+	if results == nil {
+		return n.evaluateSelector(s, a)
+	}
+	if result := results[s.sharedSlot]; result != 0 {
+		return result
+	}
+
+	errorsBefore := n.ErrorCount()
+	result := n.evaluateSelector(s, a)
+	if n.ErrorCount() == errorsBefore {
+		results[s.sharedSlot] = result
+	}
+	return result
+}
