@@ -50,16 +50,21 @@ type alertTrace struct {
 // linesFor returns an alert's lines that the query selects, the most urgent first. With
 // AllDestinations, the alert's other lines follow.
 func (t *tracer) linesFor(a record.Alert, lookup LookupResult) []v1.TracedAlert {
-	var lines, others []v1.TracedAlert
 	traces := t.tracesFor(a, lookup)
 	if t.raw.Open && slices.ContainsFunc(traces, (*alertTrace).isNotOpen) {
 		return nil
 	}
 
+	link := ""
+	if t.WebConsole != "" {
+		link = normalise.AlertLink(t.WebConsole, a.ID)
+	}
+	lines := make([]v1.TracedAlert, 0, len(traces))
+	var others []v1.TracedAlert
 	for _, s := range traces {
 		line := s.buildLine()
-		if s.stream == streamAlerts && t.WebConsole != "" {
-			line.Link = normalise.AlertLink(t.WebConsole, a.ID)
+		if s.stream == streamAlerts {
+			line.Link = link
 		}
 		arrived := line.Word == v1.WordDelivered || line.Word == v1.WordReminded
 		wantsArrived := arrived && t.raw.What == v1.TracedDelivered
@@ -125,14 +130,14 @@ func (t *tracer) tracesFor(a record.Alert, lookup LookupResult) []*alertTrace {
 // newAlertHistory combines an alert's entries with its queued changes, its pending close requests
 // and SCOM's current version, if that was looked up.
 func (t *tracer) newAlertHistory(a record.Alert, lookup LookupResult) *alertHistory {
-	history := &alertHistory{id: a.ID, stream: streamAlerts}
+	history := &alertHistory{id: a.ID, stream: streamAlerts, allEntries: make([]record.Entry, 0, len(a.Entries))}
 	history.observeVersion(lookup.Version, lookup.Facts)
 
 	lastByPipeline := map[string]*record.Entry{}
 	// replaced holds the versions that were superseded by a version with an earlier time. A slow
 	// destination may still get them afterwards.
 	var replaced []alert.Version
-	for _, e := range a.Entries {
+	for i, e := range a.Entries {
 		if e.Outcome == alert.OutcomeClosed || e.Outcome == alert.OutcomeCloseRejected {
 			history.closeRequests = append(history.closeRequests, e)
 			continue
@@ -145,7 +150,7 @@ func (t *tracer) newAlertHistory(a record.Alert, lookup LookupResult) *alertHist
 				history.newest = alert.Version{}
 				replaced = append(replaced, before.Version)
 			}
-			lastByPipeline[e.Pipeline] = &e
+			lastByPipeline[e.Pipeline] = &a.Entries[i]
 			if !slices.Contains(replaced, e.Version) {
 				history.observeVersion(e.Version, e.Facts)
 			}
@@ -305,8 +310,10 @@ func (s *alertTrace) heading() v1.TracedAlert {
 // buildLine returns the complete line, with its explanation and timeline.
 func (s *alertTrace) buildLine() v1.TracedAlert {
 	line := s.heading()
-	line.About = s.describeAlert()
-	line.Steps = s.timeline()
+	if !s.omitsDetails {
+		line.About = s.describeAlert()
+		line.Steps = s.timeline()
+	}
 	s.explainOutcome(&line)
 	if s.pagerGotOnlyResolves() {
 		s.explainResolveOnly(&line)

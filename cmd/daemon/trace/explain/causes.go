@@ -195,9 +195,12 @@ func (s *alertTrace) explainFiltered(line *v1.TracedAlert) {
 	line.Fate = v1.TracedHeld
 	line.Word = "Filtered out"
 	line.Settings = s.lastDecision.SettingsVersion
-	s.reason = "it was excluded by " + s.filterNames(s.lastDecision)
 	s.excluded = true
+	if s.omitsDetails {
+		return
+	}
 
+	s.reason = "it was excluded by " + s.filterNames(s.lastDecision)
 	byComputers, conditions := parseFilterReason(s.lastDecision)
 	if byComputers {
 		line.Why = "Its host did not match `Computers`."

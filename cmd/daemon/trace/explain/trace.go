@@ -36,6 +36,9 @@ type tracer struct {
 	Inputs
 	found        record.SearchResult
 	lookupResult *LookupResult // cached by lookupOnce
+	// omitsDetails leaves out the costly texts of lines, while the alerts are only ranked and counted.
+	// A search can find 500 alerts at 32 destinations, and lists few of them.
+	omitsDetails bool
 }
 
 // lookupOnce queries SCOM for the only alert of a search. It caches the result, since a failed
@@ -59,6 +62,7 @@ func Explain(q Query, inputs Inputs, search SearchFunc) v1.Trace {
 		Searched: t.describeCoverage(),
 	}
 
+	t.omitsDetails = len(t.found.Alerts) > maxListedAlerts
 	var alerts [][]v1.TracedAlert
 	for _, a := range t.found.Alerts {
 		if lines := t.linesFor(a, LookupResult{}); len(lines) > 0 {
@@ -74,11 +78,26 @@ func Explain(q Query, inputs Inputs, search SearchFunc) v1.Trace {
 	slices.SortStableFunc(alerts, func(a, b []v1.TracedAlert) int {
 		return rankIn(alertOrder, &a[0]) - rankIn(alertOrder, &b[0])
 	})
+	listed := alerts[:min(len(alerts), maxListedAlerts)]
+	if t.omitsDetails {
+		t.addDetails(listed)
+	}
 	result.Summary = joinSentences(t.summarize(alerts), t.openSearchNote())
 	result.Searched = joinSentences(result.Searched, t.skippedAlertsNote())
-	result.Alerts = slices.Concat(alerts[:min(len(alerts), maxListedAlerts)]...)
-	result.More = max(len(alerts)-maxListedAlerts, 0)
+	result.Alerts = slices.Concat(listed...)
+	result.More = len(alerts) - len(listed)
 	return result
+}
+
+// addDetails replaces the lines of each alert by complete lines.
+func (t *tracer) addDetails(alerts [][]v1.TracedAlert) {
+	t.omitsDetails = false
+	for _, a := range t.found.Alerts {
+		id := a.ID.String()
+		if i := slices.IndexFunc(alerts, func(lines []v1.TracedAlert) bool { return lines[0].Alert == id }); i >= 0 {
+			alerts[i] = t.linesFor(a, LookupResult{})
+		}
+	}
 }
 
 // find searches the record for the query's alerts. If the query admits waiting alerts, it includes
@@ -163,7 +182,7 @@ func (t *tracer) summarize(alerts [][]v1.TracedAlert) string {
 	var unpaged, denied, filtered, unconfirmed, outdated int
 	isRouted := false
 	for _, all := range alerts {
-		configured := lists.Filter(all, func(a v1.TracedAlert) bool { return !a.Removed })
+		configured := all[:lists.Count(all, func(a v1.TracedAlert) bool { return !a.Removed })] // see rankIn
 		lines := withoutRouting(configured)
 		isRouted = isRouted || len(lines) < len(configured)
 		anyLine := func(matches func(v1.TracedAlert) bool) bool {

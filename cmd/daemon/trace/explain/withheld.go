@@ -7,6 +7,7 @@ import (
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 // describeOlderAlertRule states when people are sent an alert from before the destination's first start.
@@ -141,7 +142,7 @@ func (s *alertTrace) lastWait() (wait *record.Entry) {
 
 // sendCommand returns the command that sends the alert to this destination.
 func (s *alertTrace) sendCommand(line *v1.TracedAlert) string {
-	if len(s.destinationsOf(streamAlerts)) > 1 {
+	if lists.Count(s.Destinations, func(d Destination) bool { return streamOf(d.Pipeline) == streamAlerts }) > 1 {
 		return "scomconnector send " + line.Alert + " --destination " + destinationName(s.dest.Pipeline)
 	}
 	return "scomconnector send " + line.Alert

@@ -266,16 +266,7 @@ func (r *Record) readRemaining(decoder *blockDecoder, src *entrySource, c *colle
 	}
 	cachedMarkers := src.markers.Load()
 	ids := alertIDBytes(&src.blockHeader, b)
-	hits := 0
-	hasMarkers := false
-	for i := 0; i < len(ids); i += len(alert.ID{}) {
-		id := alert.ID(ids[i:])
-		if _, wanted := c.indexByID[id]; wanted {
-			hits++
-		} else if id.IsZero() {
-			hasMarkers = true
-		}
-	}
+	hits, hasMarkers := c.countHits(ids)
 	hasAllHits := hits == c.addedPerBlock[blockKey{node: src.node, number: src.first}]
 	needsMarkers := hasMarkers && cachedMarkers == nil
 	if hasAllHits && !needsMarkers {
@@ -308,6 +299,26 @@ func (r *Record) readRemaining(decoder *blockDecoder, src *entrySource, c *colle
 	}
 	src.markers.Store(fresh)
 	return rest, fresh.list, nil
+}
+
+// countHits counts the concatenated IDs that belong to collected alerts, and reports whether one is
+// a marker's.
+func (c *collector) countHits(ids []byte) (hits int, hasMarkers bool) {
+	var previous alert.ID
+	wanted := false
+	for raw := range slices.Chunk(ids, len(alert.ID{})) {
+		id := alert.ID(raw)
+		if id != previous { // the entries of all destinations about one change are often adjacent
+			_, wanted = c.indexByID[id]
+			previous = id
+		}
+		if wanted {
+			hits++
+		} else if id.IsZero() {
+			hasMarkers = true
+		}
+	}
+	return hits, hasMarkers
 }
 
 // markerList caches a block's markers, the entries that are not about an alert. Every search needs
