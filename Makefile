@@ -53,7 +53,8 @@ bench:
 	go test ./test/bench -run '^$$' -bench '^BenchmarkOldAndNew$$' -benchtime 1x -timeout 20m $(if $(ROUNDS),-rounds $(ROUNDS)) $(if $(OLD),-old $(OLD))
 
 # The figures of docs/performance.md and docs/development/benchmarks.md, with a target for each section. `make BenchmarkSteady` runs a single benchmark.
-figures: figures-latency figures-throughput figures-memory figures-scom figures-failover figures-closes figures-syncback figures-sdk figures-noise
+figures: figures-latency figures-throughput figures-memory figures-scom figures-failover figures-closes figures-syncback figures-sdk figures-noise \
+	figures-commands
 figures-latency: BenchmarkLoadOnSCOM BenchmarkSteady BenchmarkChangeOfSettings BenchmarkAfterAStorm BenchmarkPageAfterAStorm BenchmarkReminders
 figures-throughput: bench BenchmarkThroughput BenchmarkEtcdThroughput BenchmarkMutes
 figures-memory: BenchmarkIdle BenchmarkSteady BenchmarkAnswerOf15000 BenchmarkLoadOnSCOM BenchmarkOpenAlerts BenchmarkTwoMillionChanges
@@ -65,6 +66,7 @@ figures-syncback:
 	SCOMCONNECTOR_REAL=1 SCOMCONNECTOR_FULL=1 go test ./test/simulated -run '^TestSyncBackOnALargeAccount$$' -count 1 -v
 figures-sdk: BenchmarkSDKAnswerOf15000 BenchmarkEvents BenchmarkAgentsList
 figures-noise: BenchmarkNoise
+figures-commands: BenchmarkCommandsAndPages
 
 BenchmarkThroughput BenchmarkEtcdThroughput: RUNS = 3
 BenchmarkOverload: BENCHFLAGS = -overload 5m

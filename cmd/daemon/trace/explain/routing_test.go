@@ -53,3 +53,20 @@ func TestAnAlertThatNoTeamSelectsIsCountedAndComesFirst(t *testing.T) {
 		t.Errorf("got %q, and first %+v", got.Summary, got.Alerts[0])
 	}
 }
+
+func TestTheListedAlertsOfALongResultHaveTheirDetails(t *testing.T) {
+	var alerts [][]record.Entry
+	for n := range maxListedAlerts + 5 {
+		alerts = append(alerts, routedTo("sql", alert.ID{1, byte(n)}))
+	}
+	got := listOpenAlerts(t, alerts...)
+	if got.More != 5 || len(got.Alerts) != maxListedAlerts*len(teams) {
+		t.Fatalf("got %d lines and %d more alerts", len(got.Alerts), got.More)
+	}
+	for _, line := range got.Alerts {
+		lacksReason := line.Fate == v1.TracedHeld && line.Why == ""
+		if lacksReason || line.About == "" || len(line.Steps) == 0 {
+			t.Fatalf("got %+v, want a complete line", line)
+		}
+	}
+}

@@ -44,7 +44,11 @@ func TestRecordsOfEveryReleaseOpenWhole(t *testing.T) {
 			if name := filepath.Base(path); name != "v0.5.0.zip" && !strings.HasPrefix(name, "v0-") {
 				want = withObjectsAndReminders(want)
 			}
-			got := everything(Open(config(dir)))
+			r := Open(config(dir))
+			if found := r.Search(t.Context(), Query{Words: []string{"sql01."}}).Alerts; len(found) != 1 {
+				t.Errorf("%s: a search by host finds %d alerts, want 1", path, len(found))
+			}
+			got := everything(r)
 			if len(got) != len(want) {
 				t.Fatalf("%s: got %d entries, want %d", path, len(got), len(want))
 			}
