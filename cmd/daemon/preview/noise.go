@@ -109,6 +109,7 @@ type NoiseCounter struct {
 	unreadable   map[alert.ID]bool
 	interned     map[string]*string // one copy of each name, host and object
 	textBytes    int                // total size of interned
+	evaluated    alert.Alert        // buffer for Policy.AsEvaluatedIn
 	isFull       bool
 }
 
@@ -176,7 +177,7 @@ func (n *NoiseCounter) Add(row alert.Row, destinations []int) error {
 
 	for _, i := range destinations {
 		policy := &n.destinations[i].Policy
-		if _, wanted := policy.AsEvaluated(a); wanted {
+		if _, wanted := policy.AsEvaluatedIn(&n.evaluated, a); wanted {
 			kept.selected |= 1 << i
 			if !closedInHold(a, policy.Hold) {
 				kept.sent |= 1 << i

@@ -61,6 +61,8 @@ type Trial struct {
 	listsEvents       bool
 	listedUnchanged   []v1.SimulatedAlert
 	listedChanged     []v1.SimulatedAlert // alerts that only one of the two settings sends
+
+	currentForm, proposedForm alert.Alert // buffers for Policy.AsEvaluatedIn
 }
 
 // vocabulary holds the words in which warnings about alerts and about SCOM's events differ.
@@ -190,11 +192,11 @@ func (d *Trial) Add(row *alert.Alert) {
 	isOpen := !row.Closed()
 	closedInHold := d.policy.ClosedInHold(row, &decide.Times{QueryStart: row.ClosedAt()})
 	d.tried++
-	a, sentThen := d.policy.AsEvaluated(row)
+	a, sentThen := d.policy.AsEvaluatedIn(&d.proposedForm, row)
 	sentNow := false
 	if d.current != nil {
 		inUse := decide.Policy{LifeCycle: d.policy.LifeCycle, Filter: d.current}
-		_, sentNow = inUse.AsEvaluated(row)
+		_, sentNow = inUse.AsEvaluatedIn(&d.currentForm, row)
 	}
 
 	result := &d.result
