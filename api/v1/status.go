@@ -1,8 +1,9 @@
 package v1
 
 import (
-	"slices"
 	"time"
+
+	"scomconnector/poller/kit/lists"
 )
 
 // Status is the response to GET /api/v1/status: the responding node's view of the cluster, SCOM and
@@ -79,10 +80,8 @@ type Status struct {
 
 // PartsOf returns the servers and the pipelines of a destination.
 func (s *Status) PartsOf(destination string) (servers []LAM, pipelines []Pipeline) {
-	servers = slices.DeleteFunc(slices.Clone(s.LAMs), func(l LAM) bool { return l.Destination != destination })
-	pipelines = slices.DeleteFunc(slices.Clone(s.Pipelines), func(p Pipeline) bool {
-		return p.Destination() != destination
-	})
+	servers = lists.Filter(s.LAMs, func(l LAM) bool { return l.Destination == destination })
+	pipelines = lists.Filter(s.Pipelines, func(p Pipeline) bool { return p.Destination() == destination })
 	return servers, pipelines
 }
 
