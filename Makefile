@@ -55,7 +55,7 @@ bench:
 # The figures of docs/performance.md and docs/development/benchmarks.md, with a target for each section. `make BenchmarkSteady` runs a single benchmark.
 figures: figures-latency figures-throughput figures-memory figures-scom figures-failover figures-closes figures-syncback figures-sdk figures-noise \
 	figures-commands
-figures-latency: BenchmarkLoadOnSCOM BenchmarkSteady BenchmarkChangeOfSettings BenchmarkAfterAStorm BenchmarkPageAfterAStorm BenchmarkReminders
+figures-latency: BenchmarkLoadOnSCOM BenchmarkSteady BenchmarkChangeOfSettings BenchmarkAfterAStorm BenchmarkPageAfterAStorm BenchmarkStorm BenchmarkReminders
 figures-throughput: bench BenchmarkThroughput BenchmarkEtcdThroughput BenchmarkMutes
 figures-memory: BenchmarkIdle BenchmarkSteady BenchmarkAnswerOf15000 BenchmarkLoadOnSCOM BenchmarkOpenAlerts BenchmarkTwoMillionChanges
 figures-scom: BenchmarkLoadOnSCOM BenchmarkRuleLookUps BenchmarkALargeListOfComputers

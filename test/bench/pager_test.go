@@ -84,9 +84,13 @@ func pagingNode(b *testing.B) (*rig.Testbed, *rig.Pager) {
 	pager := rig.NewPager(b)
 	p := rig.NewTestbed(b, rig.TestbedOptions{NodeSettings: rig.DefaultTiming, ClusterSettings: `"Destinations": [` + pager.Entry + "],"})
 	p.Procs[0].Start()
+	awaitPagerPolls(b, p)
+	return p, pager
+}
+
+func awaitPagerPolls(b *testing.B, p *rig.Testbed) {
 	rig.Await(b, "the pager has had four polls", time.Minute, func() bool {
 		s, err := p.Procs[0].Status()
 		return err == nil && slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Destination() == "pagerduty" && p.Flow.Polls.Count >= 4 })
 	})
-	return p, pager
 }
