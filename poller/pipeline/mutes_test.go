@@ -114,13 +114,19 @@ func TestAMuteThatEndsDuringAPassGetsAnother(t *testing.T) {
 		})
 		r.raiseNamed(0, 1, "database", alert.Error)
 		r.raiseNamed(1, 2, "other", alert.Error)
-		r.pass(10 * time.Minute)
-		r.scom.groom(1) // its query by ID gives the pass a second step
+		r.pass(5 * time.Minute)
+		r.raiseNamed(2, 3, "other", alert.Error) // polls begin at the newest alert
+		r.pass(5 * time.Minute)
+		// No poll returns this close, so the pass needs a second step to query it by ID.
+		r.scom.replace(alert.Alert{ID: id(1), LastModified: r.scom.now().Add(-9 * time.Minute), ResolutionState: alert.StateClosed})
 		r.scom.change(func(s *fakeSCOM) {
 			s.takes = func(q alert.Query) time.Duration { return time.Duration(boolInt(q.Open)) * 5 * time.Second }
 		})
 		r.mutes.set("disk", 0)
-		r.pass(3 * time.Second)
+		for r.p.Status().Phase != PhaseReconciling {
+			r.pass(time.Second)
+		}
+		r.pass(time.Second)
 		r.mutes.set("database", 0)
 		r.pass(30 * time.Second)
 		r.end()

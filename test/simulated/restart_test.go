@@ -33,12 +33,12 @@ func TestAPlannedHandoverRepeatsNothingAtASlowWebhook(t *testing.T) {
 				w.pass(10 * time.Second)
 				slow.SetFaults(publishertest.Faults{Delay: 3 * time.Second})
 				requests := slow.Counts().Requests
-				w.raise(10)
-				w.await("the second request", time.Minute, func() bool { return slow.Counts().Requests == requests+2 })
+				w.raise(60)
+				w.await("several requests are in flight", time.Minute, func() bool { return slow.Counts().Requests >= requests+2 })
 
 				began, id := time.Now(), w.raise(1)[0]
 				handOver(w)
-				w.await("the webhook has all", 2*time.Minute, func() bool { return slow.IDCount() >= 11 })
+				w.await("the webhook has all", 2*time.Minute, func() bool { return slow.IDCount() >= 61 })
 				w.pass(10 * time.Second)
 				if e, has := w.lams[0].Latest(id); !has || e.At.Sub(began) >= 2*time.Second {
 					w.t.Errorf("the LAM has the new alert: %v, after %v; want it within 2 s", has, e.At.Sub(began))

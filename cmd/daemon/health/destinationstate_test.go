@@ -50,9 +50,13 @@ func TestADestinationIsUpToDateOnlyIfThatIsKnown(t *testing.T) {
 		change func(*v1.Status)
 		want   string
 	}{
-		"all delivered":       {func(*v1.Status) {}, "Up to date: Moogsoft · last alert 3 s ago"},
-		"one on its way":      {backlog(1, 0.8), "Up to date: Moogsoft · last alert 3 s ago"},
-		"a backlog":           {backlog(1300, 240), "Catching up: Moogsoft · 1,300 waiting · oldest 4 min"},
+		"all delivered":  {func(*v1.Status) {}, "Up to date: Moogsoft · last alert 3 s ago"},
+		"one on its way": {backlog(1, 0.8), "Up to date: Moogsoft · last alert 3 s ago"},
+		"a backlog":      {backlog(1300, 240), "Catching up: Moogsoft · 1,300 waiting · oldest 4 min"},
+		"a backlog beyond the queue": {
+			func(s *v1.Status) { backlog(1300, 240)(s); s.Pipelines[0].Flow.MoreWaiting = true },
+			"Catching up: Moogsoft · 1,300 waiting, and more may be in SCOM · oldest 4 min",
+		},
 		"SCOM never read":     {func(s *v1.Status) { s.Pipelines[0].LagKnown = false }, "Catching up: Moogsoft · SCOM has not been read completely yet"},
 		"a poll hangs":        {func(s *v1.Status) { s.Pipelines[0].Flow.MoreWaiting = true }, "Catching up: Moogsoft · changes may be waiting in SCOM"},
 		"alerts on hold":      {func(s *v1.Status) { s.Pipelines[0].OnHold = 3 }, "Up to date: Moogsoft · 3 on hold · last alert 3 s ago"},
