@@ -96,7 +96,7 @@ type SessionConfig struct {
 }
 
 // Session holds a Kind's state for one endpoint, such as a token that expires. Its methods are not
-// called concurrently.
+// called concurrently, but other requests may be signed between a request and its response.
 type Session interface {
 	// Sign adds headers and credentials to a request, and may log on to get them. A *SignError
 	// explains a failure to the operator. Any other error is treated as a network error.

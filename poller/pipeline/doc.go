@@ -22,6 +22,11 @@
 // heartbeats (sender_selfevents.go). Three batches circulate between the two (queue.go), so memory
 // is bounded, whatever the size of a response.
 //
+// If events may have to queue, because of a rate limit or because each needs its own request, a third
+// goroutine sits between the two. The pacer (pacer.go) holds up to 10,000 events, and passes on the
+// most urgent ones (pacer_order.go). Its batch is one request, or the requests that the Sink has in
+// flight at once.
+//
 // SCOM's REST interface neither sorts nor pages, so a response is an unordered stream. Rows are
 // sent in batches while the response is still being read, and the cursor moves only after its last
 // byte.
@@ -49,7 +54,7 @@
 // inputs (reader_inputs.go), and decide.Policy.Decide returns an action and the next entry. All else
 // that the reader remembers of an alert is in its watch (reader_watched.go). An alert that needs a
 // decision when no poll returns it is read again by id (reader_rereads.go). Events that wait for a
-// pager can be withdrawn (reader_withdraw.go) and reordered (pacer.go).
+// pager can be withdrawn (reader_withdraw.go).
 //
 // The entry also says whether the destination may have the alert. Its close is then sent whatever the
 // operator's Filter says (sender_attempts.go).

@@ -55,6 +55,8 @@ type Sink interface {
 	// turn. It splits the batch for an endpoint that accepts only smaller requests. It never gives
 	// up on an event: the caller keeps the pending ones and retries them later.
 	//
+	// It may post the events of different incidents at the same time.
+	//
 	// Calls must not overlap. Publish blocks for at most one response timeout per endpoint and
 	// split. If ctx ends first, the events stay pending, and Delivery.Err has ctx's error.
 	Publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery

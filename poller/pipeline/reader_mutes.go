@@ -9,7 +9,7 @@ import (
 
 // This file applies mutes to rows. A muted row is not committed as handled, but the cursor (the
 // reading position) moves past it. When the mute ends, a reconcile, the check of all open alerts,
-// finds the alert again.
+// finds the alert again. A mute that begins affects only the queued events.
 
 // Mutes are a destination's mutes, including mutes that have ended. Times are by this node's clock.
 // An implementation must be comparable, immutable and safe for concurrent use, and must not block.
