@@ -49,6 +49,7 @@ func (a Alerts) Filters() []filterLink {
 		a.filterBy("what", v1.TracedWaiting, "Waiting"),
 		a.filterBy("what", v1.TracedParked, "Parked"),
 		a.filterBy("what", v1.TracedMuted, "Muted"),
+		a.filterBy("what", v1.TracedSummarised, "In a summary"),
 		a.filterBy("what", v1.TracedHeld, "Filtered out"),
 		a.filterBy("what", v1.TracedQuiet, "Nothing new"),
 	}
@@ -135,7 +136,7 @@ func sendLink(a v1.TracedAlert) *link {
 	lacksOpenAlert := a.Delivery != v1.DeliveryConfirmed && a.Latest.State != alert.StateClosed
 	nothingSent := a.Fate == v1.TracedNone || a.Fate == v1.TracedQuiet
 	switch {
-	case a.Fate == v1.TracedHeld, lacksOpenAlert && nothingSent:
+	case a.Fate == v1.TracedHeld, a.Fate == v1.TracedSummarised, lacksOpenAlert && nothingSent:
 		send.Text = "Send now…"
 	case a.Fate == v1.TracedMuted && a.Latest.State < alert.StateResolved:
 		send.Text = "Send now…"
@@ -152,7 +153,7 @@ func sendLink(a v1.TracedAlert) *link {
 func outcomeIcon(outcome string) template.HTML {
 	shape := `M1 6H15V10H1z` // a dash
 	switch outcome {
-	case v1.TracedHeld, v1.TracedMuted:
+	case v1.TracedHeld, v1.TracedMuted, v1.TracedSummarised:
 		shape = `M2 2H6V14H2zM10 2H14V14H10z`
 	case v1.TracedLate, v1.TracedWaiting:
 		shape = `M8 1 15 14H1z`

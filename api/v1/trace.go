@@ -8,14 +8,15 @@ import (
 
 // The values of TracedAlert.Fate: the outcome of an alert at one destination.
 const (
-	TracedHeld      = "held"      // the setting Filter or Computers excludes the alert
-	TracedMuted     = "muted"     // the alert is muted, or ended during a mute
-	TracedWaiting   = "waiting"   // not delivered yet: for example queued, on hold, or retried
-	TracedParked    = "parked"    // the alert was rejected permanently, and is kept for an operator
-	TracedLate      = "late"      // delivered more than a minute late
-	TracedDelivered = "delivered" // delivered, and not late
-	TracedQuiet     = "quiet"     // there was nothing that the destination needed
-	TracedNone      = "none"      // no outcome is known, for example because the record has no entry
+	TracedHeld       = "held"       // the setting Filter or Computers excludes the alert
+	TracedMuted      = "muted"      // the alert is muted, or ended during a mute
+	TracedSummarised = "summarised" // the alert is held back, and a summary stands for it
+	TracedWaiting    = "waiting"    // not delivered yet: for example queued, on hold, or retried
+	TracedParked     = "parked"     // the alert was rejected permanently, and is kept for an operator
+	TracedLate       = "late"       // delivered more than a minute late
+	TracedDelivered  = "delivered"  // delivered, and not late
+	TracedQuiet      = "quiet"      // there was nothing that the destination needed
+	TracedNone       = "none"       // no outcome is known, for example because the record has no entry
 )
 
 // The values of TracedAlert.Delivery and TracedAlert.LatestDelivery.
@@ -28,7 +29,9 @@ const (
 )
 
 // Traces lists the values of TracedAlert.Fate to which a search can be limited.
-var Traces = []string{TracedHeld, TracedMuted, TracedWaiting, TracedParked, TracedLate, TracedDelivered, TracedQuiet}
+var Traces = []string{
+	TracedHeld, TracedMuted, TracedSummarised, TracedWaiting, TracedParked, TracedLate, TracedDelivered, TracedQuiet,
+}
 
 // TraceQuery searches the record of alerts: a node's log of each alert change that was read from
 // SCOM, and of its outcome at each destination.
@@ -60,6 +63,14 @@ type Trace struct {
 	More     int           `json:"more"`           // alerts that were found and are not listed
 	Searched string        `json:"searched"`       // the extent of the search, in words
 	Since    time.Time     `json:"since,omitzero"` // the beginning of the record
+	// Summarised lists all alerts that a summary holds now, if the query is that summary's ID.
+	Summarised []SummarisedAlert `json:"summarised,omitempty"`
+}
+
+// SummarisedAlert is an alert that a summary stands for.
+type SummarisedAlert struct {
+	Alert string `json:"alert"`
+	Title string `json:"title"`
 }
 
 // ByAlert splits Alerts into the lines of each alert.

@@ -166,6 +166,26 @@ func (s *State) OpenAlerts(pipeline string) iter.Seq[ledger.Last] {
 	}
 }
 
+// HeldBy returns the alerts that the summary holds. It is empty once the summary has ended.
+func (s *State) HeldBy(summary alert.ID) map[alert.ID]bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	held := map[alert.ID]bool{}
+	for _, p := range s.pipelines {
+		if !slices.ContainsFunc(p.flags.Summaries, func(stored ledger.Summary) bool { return stored.Number.ID() == summary }) {
+			continue
+		}
+		for _, list := range p.delivered.shards.all {
+			for _, fields := range list.rare {
+				if fields.baseline.HeldBy.ID() == summary {
+					held[fields.id] = true
+				}
+			}
+		}
+	}
+	return held
+}
+
 // CountOpen counts the alerts that the destination is known to have had, and whose resolution state
 // is below firstEndState. It does not scan the delivered map.
 func (s *State) CountOpen(pipeline string, firstEndState uint8) (n int) {

@@ -88,6 +88,8 @@ func (c *hourCounter) countOutcome(e *record.Entry, destination string) {
 		c.filteredByCondition[cmp.Or(normalise.ParseFailedCondition(first).Label(), "the settings")]++
 	case alert.OutcomeMuted, alert.OutcomeAwaitsFailure:
 		c.hour.Muted++
+	case alert.OutcomeSummarised:
+		c.countUnsent("in a summary")
 	case alert.OutcomeRepeat:
 		c.countUnsent("only the repeat count changed")
 	case alert.OutcomeEcho:

@@ -101,7 +101,7 @@ func (s *alertTrace) explainLastDecision(line *v1.TracedAlert) {
 		line.Why = "Its change of " + s.formatTime(e.LastModified) +
 			" was the connector's own write to SCOM, and was not sent to this destination."
 	case e.Outcome == alert.OutcomeUnchanged, e.Outcome == alert.OutcomeClosedBeforeStart,
-		e.Outcome == alert.OutcomeOnHold,
+		e.Outcome == alert.OutcomeOnHold, e.Outcome == alert.OutcomeSummarised,
 		e.Outcome == alert.OutcomeClosedInHold,
 		e.Outcome == alert.OutcomeNotNew, e.Outcome == alert.OutcomeNeverOpened, e.Outcome == alert.OutcomeAcknowledged,
 		e.Outcome == alert.OutcomeCloseOmitted:

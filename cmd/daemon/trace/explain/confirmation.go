@@ -91,7 +91,9 @@ func (s *alertTrace) describeFirstReceipt() string {
 	reference := "its change"
 	if age := first.LastModified.Sub(s.raisedAt); s.wasSentAfterMute() {
 		reference = "its mute ended"
-	} else if s.lastWait() != nil {
+	} else if wait := s.lastWait(); wait != nil && wait.Outcome == alert.OutcomeSummarised {
+		reference = "its summary was over"
+	} else if wait != nil {
 		reference = "its hold expired"
 	} else if s.raisedAt != 0 && age >= 0 && age <= lateThreshold {
 		delay += age

@@ -197,9 +197,10 @@ var recordedOutcomes = map[string][]alert.Outcome{
 	v1.TracedMuted: {alert.OutcomeMuted, alert.OutcomeAwaitsFailure},
 	v1.TracedWaiting: {alert.OutcomeRejected, alert.OutcomeOverCapacity, alert.OutcomeSendRequested,
 		alert.OutcomeOnHold},
-	v1.TracedParked:    {alert.OutcomeParked},
-	v1.TracedLate:      {alert.OutcomeDelivered},
-	v1.TracedDelivered: {alert.OutcomeDelivered},
+	v1.TracedSummarised: {alert.OutcomeSummarised},
+	v1.TracedParked:     {alert.OutcomeParked},
+	v1.TracedLate:       {alert.OutcomeDelivered},
+	v1.TracedDelivered:  {alert.OutcomeDelivered},
 	v1.TracedQuiet: {
 		alert.OutcomeRepeat, alert.OutcomeEcho, alert.OutcomeUnchanged, alert.OutcomeClosedBeforeStart,
 		alert.OutcomeClosedInHold, alert.OutcomeNotNew, alert.OutcomeNeverOpened,
@@ -211,6 +212,7 @@ var recordedOutcomes = map[string][]alert.Outcome{
 var outcomeWords = map[string]string{
 	v1.TracedHeld: "filtered out", v1.TracedWaiting: "waiting", v1.TracedParked: "parked", v1.TracedLate: "delivered late",
 	v1.TracedDelivered: "delivered", v1.TracedQuiet: "nothing new", v1.TracedMuted: "muted",
+	v1.TracedSummarised: "in a summary",
 }
 
 // Words returns the search terms, without any time.

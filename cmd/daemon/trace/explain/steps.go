@@ -99,6 +99,8 @@ func (s *alertTrace) describeStep(e *record.Entry) string {
 		return "skipped: it was closed before the destination's first start"
 	case alert.OutcomeOnHold:
 		return "on hold until " + s.formatTime(holdEnd(e))
+	case alert.OutcomeSummarised:
+		return "held back: the summary " + v1.OneLine(e.Detail) + " stands for it"
 	case alert.OutcomeMuted:
 		return mutedStep(e)
 	case alert.OutcomeAwaitsFailure:

@@ -37,6 +37,13 @@ func (s *alertTrace) explainWithheld(line *v1.TracedAlert) {
 			fmt.Sprintf("It is on hold until %s (`HoldSeconds`), and is sent if it is still open then.",
 				s.formatTime(holdEnd(e))), s.blocker(s.dest))
 		line.Do = "to send it now: " + code(s.sendCommand(line))
+	case alert.OutcomeSummarised:
+		line.Fate = v1.TracedSummarised
+		line.Word = "In a summary"
+		s.reason = "a summary stands for it"
+		line.Why = "It followed too many alerts of its kind (`SummariseAfter`). For its summary, search for " +
+			code(v1.OneLine(e.Detail)) + "."
+		line.Do = "to send it now: " + code(s.sendCommand(line))
 	case alert.OutcomeClosedInHold:
 		s.reason = "it was closed while on hold"
 		line.Word = "Closed on hold"
@@ -124,15 +131,15 @@ func (s *alertTrace) explainSkipped(line *v1.TracedAlert) {
 // holdEnd returns until when an entry with OutcomeOnHold is delayed.
 func holdEnd(e *record.Entry) alert.Millis { return e.LastModified.Add(e.Delay) }
 
-// lastWait returns the last entry that put the first delivered version on hold or muted it. It
-// returns nil if there is none, or if a send request preceded the first receipt.
+// lastWait returns the last entry that put the first delivered version on hold, into a summary or
+// under a mute. It returns nil if there is none, or if a send request preceded the first receipt.
 func (s *alertTrace) lastWait() (wait *record.Entry) {
 	for i := 0; &s.entries[i] != s.firstReceipt; i++ {
 		e := &s.entries[i]
 		if e.Outcome == alert.OutcomeSendRequested {
 			return nil
 		}
-		waits := e.Outcome == alert.OutcomeOnHold || e.Outcome == alert.OutcomeMuted
+		waits := e.Outcome == alert.OutcomeOnHold || e.Outcome == alert.OutcomeMuted || e.Outcome == alert.OutcomeSummarised
 		if waits && e.Version == s.firstReceipt.Version {
 			wait = e
 		}
