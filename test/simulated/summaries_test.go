@@ -300,3 +300,54 @@ func TestOnlyPagersAndChatsGetSummaries(t *testing.T) {
 		}
 	})
 }
+
+func TestASummarysLinkListsItsAlertsOnEveryNode(t *testing.T) {
+	atPagerDuty(t, nil, site{nodes: 2}, func(v *vendorSite) {
+		ids := v.raiseStorm(620, func(a *scomtest.Alert) { a.ObjectDisplayName = "<b>" })
+		v.pass(time.Minute)
+		held := v.held(ids)
+		v.closeAll(held[:5])
+		v.pass(time.Minute)
+		link := v.incidentTitled(heartbeatName + " on 610 or more other objects").Links[0]
+		_, summaryID, _ := strings.Cut(link, "/alerts?q=")
+		for _, node := range v.members {
+			page := v.get(node, "/alerts?q="+summaryID)
+			v.textHas(page, "Held back now: 605", held[5], held[609], heartbeatName+" on srv619.contoso.com: &lt;b&gt;")
+			if strings.Contains(page, held[0]) || strings.Contains(page, "Open in SCOM") || strings.Contains(page, "/act/mute?") {
+				v.t.Errorf("%s lists a closed alert, or treats the summary as one of SCOM's: %s", node, page)
+			}
+			v.textHas(v.get(node, "/destinations"), "/alerts?q="+summaryID, "holds 605")
+		}
+		v.traceSays(held[5], "In a summary")
+		v.traceSays(held[5], summaryID)
+
+		v.closeAll(held[6:])
+		v.pass(6 * time.Minute)
+		v.traceSays(held[5], "after its summary was over")
+	})
+}
+
+func TestAPreviewKnowsOfSummaries(t *testing.T) {
+	atPagerDuty(t, recipe{"SummariseAfter": 5, "Filter": "severity == 'Error'"}, site{nodes: 1}, func(v *vendorSite) {
+		v.raiseStorm(40)
+		v.raiseStorm(30, func(a *scomtest.Alert) { a.Severity = scomtest.Warning })
+		v.pass(time.Minute)
+		for _, test := range []struct {
+			old, next          string
+			opened, summarised int
+		}{
+			{`"SummariseAfter":5`, `"SummariseAfter":0`, 35, 0},
+			{`"SummariseAfter":5`, `"SummariseAfter":6`, 0, 0},
+			{"severity == 'Error'", "severity != 'Information'", 5, 25},
+		} {
+			s, err := v.operator("primary").Simulate(v.t.Context(), v.edited(test.old, test.next), v1.SimulateQuery{})
+			if err != nil {
+				v.t.Fatal(err)
+			}
+			d, _ := lists.Find(s.Destinations, func(d v1.SimulatedDestination) bool { return d.Name == "pagerduty" })
+			if e := d.Effect; e == nil || e.Opened != test.opened || e.Summarised != test.summarised {
+				v.t.Errorf("with %s: got %+v, want %d opened and %d summarised", test.next, e, test.opened, test.summarised)
+			}
+		}
+	})
+}

@@ -99,3 +99,22 @@ func TestNamesThatOneClauseExcludesAreCountedTogether(t *testing.T) {
 		t.Errorf("got %v, want one name and one host", n.interned)
 	}
 }
+
+func TestTheNoiseReportCountsTheNotificationsThatSummariesLeave(t *testing.T) {
+	policy := decide.Policy{Filter: everything{}}
+	n := NewNoiseCounter(time.Time{}, []Selection{{Policy: policy}, {Policy: policy, SummariseAfter: 10}})
+	raised := time.Date(2027, 1, 1, 3, 0, 0, 0, time.UTC)
+	for i := range 100 {
+		a := alert.Alert{
+			ID: alert.ID{byte(i), 1}, Name: "Down", PrincipalName: fmt.Sprint("srv", i), IsMonitorAlert: true,
+			ResolutionState: alert.StateClosed, TimeAdded: raised, LastModified: raised.Add(time.Hour),
+		}
+		if err := n.Add(alert.Row{Alert: &a}, []int{0, 1}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	got := n.Result().Destinations
+	if got[0].Notifications != 0 || got[1].Notifications != 11 || got[1].Sent.Alerts != 100 {
+		t.Errorf("got %+v, want 11 notifications for 100 alerts at the second destination only", got)
+	}
+}
