@@ -153,12 +153,12 @@ func (a Alerts) newAlertRow(lines []v1.TracedAlert, names []string) alertRow {
 	row.Link = first.Link
 	row.Description = first.Description
 	searchedByID := strings.EqualFold(strings.TrimSpace(a.Typed), row.ID)
-	if row.Description == "" && row.State != "Event" && !searchedByID {
+	if row.Description == "" && row.State != "Event" && !searchedByID && !row.IsSummary() {
 		row.DescriptionURL = "/alerts?q=" + row.ID
 	}
 
 	// The least urgent first. Where each team has a Filter, most destinations filter an alert out.
-	urgency := []string{v1.TracedHeld, v1.TracedDelivered, v1.TracedQuiet, v1.TracedNone, v1.TracedMuted,
+	urgency := []string{v1.TracedHeld, v1.TracedDelivered, v1.TracedQuiet, v1.TracedNone, v1.TracedSummarised, v1.TracedMuted,
 		v1.TracedLate, v1.TracedWaiting, v1.TracedParked}
 	slices.SortFunc(row.Lines, func(a, b outcomeLine) int {
 		return cmp.Or(slices.Index(urgency, b.Fate)-slices.Index(urgency, a.Fate),
@@ -220,4 +220,10 @@ func groupOutcomes(lines []outcomeLine) []outcome {
 	problems := lists.Count(groups, func(o outcome) bool { return o.isProblem })
 	slices.SortFunc(groups[problems:], func(a, b outcome) int { return cmp.Compare(a.Word, b.Word) })
 	return groups
+}
+
+// IsSummary reports whether the connector has made the alert, so that SCOM does not have it.
+func (r *alertRow) IsSummary() bool {
+	id, err := alert.ParseID(r.ID)
+	return err == nil && id.IsSummary()
 }

@@ -144,6 +144,7 @@ func generateAlerts(g *templatetest.Generator, f Frame) Alerts {
 		line := &a.Trace.Alerts[i]
 		line.Pipeline = templatetest.Pick(g, "", "alerts/default", "alerts/d1", "events/default")
 		line.Fate = templatetest.Pick(g, v1.TracedDelivered, v1.TracedHeld, v1.TracedParked)
+		line.Alert = templatetest.Pick(g, line.Alert, line.Alert, alert.SummaryNumber(7).ID().String())
 		line.Latest.State = templatetest.Pick(g, alert.StateNew, alert.StateClosed)
 	}
 

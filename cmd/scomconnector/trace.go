@@ -21,10 +21,10 @@ func newTraceCommand() *cobra.Command {
 the recorded cause. TEXT is part of a host, alert name or object, or an alert ID from SCOM, in any letter case. *
 matches any text, and all words must match. A time such as 02:10, 2:10 PM or 2026-01-31T02:10 searches 30 minutes
 before and after it. Times are in this terminal's time zone. A search by ID also reads the alert's description from
-SCOM. The command works on any node.
+SCOM, and a summary's ID lists the alerts that it holds. The command works on any node.
 
-Outcomes: filtered or held (filtered out), waiting or on-hold (queued, retrying or on hold), muted, parked, late (by
-more than a minute), delivered, quiet (skipped, or nothing new to send)
+Outcomes: filtered or held (filtered out), waiting or on-hold (queued, retrying or on hold), muted, summarised, parked,
+late (by more than a minute), delivered, quiet (skipped, or nothing new to send)
 
 Exit code: 0 if the search ran, even if nothing matched.`,
 		Example: `  scomconnector trace sql07 02:10

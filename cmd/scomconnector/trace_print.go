@@ -29,6 +29,13 @@ func printTrace(t terminal, found v1.Trace, all bool) {
 		printTracedAlert(t, lines, all)
 	}
 
+	if len(found.Summarised) > 0 {
+		fmt.Fprintf(t.out, "\nHeld back now: %s\n", human.Number(len(found.Summarised)))
+	}
+	for _, held := range found.Summarised {
+		fmt.Fprintf(t.out, "%s  %s\n", v1.OneLine(held.Alert), v1.OneLine(held.Title))
+	}
+
 	if found.More > 0 {
 		fmt.Fprintf(t.out, "\n%d more not shown: narrow the search or add a time.\n", found.More)
 	}

@@ -171,6 +171,14 @@ func truncateTrace(found v1.Trace) v1.Trace {
 		}
 	}
 	found.Alerts = found.Alerts[:keptLines]
+	for i, held := range found.Summarised {
+		text, _ := json.Marshal(held)
+		if size += len(text); size > maxResponseBytes {
+			found.More += len(found.Summarised) - i
+			found.Summarised = found.Summarised[:i]
+			break
+		}
+	}
 	return found
 }
 

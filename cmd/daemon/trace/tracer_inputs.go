@@ -30,6 +30,7 @@ func (t *Tracer) traceInputs(ctx context.Context) explain.Inputs {
 		Leaderless:      status.Leader == "",
 		IsPair:          len(status.Members) == 2,
 		ParkedKey:       func(pipeline string, id alert.ID) (string, bool) { return parkedKey(t.state, pipeline, id) },
+		Summarised:      func(id alert.ID) []v1.SummarisedAlert { return t.summarisedAlerts(ctx, id) },
 		Lookup:          func(id alert.ID) explain.LookupResult { return t.lookup(ctx, lookupRequest{Key: id.String()}) },
 		LookupWithRule: func(id alert.ID) explain.LookupResult {
 			return t.lookup(ctx, lookupRequest{Key: id.String(), WithRule: true})

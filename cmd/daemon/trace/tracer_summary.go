@@ -13,6 +13,8 @@ import (
 // which they are, and the record has their titles.
 func (t *Tracer) summarisedAlerts(ctx context.Context, summary alert.ID) (list []v1.SummarisedAlert) {
 	ids := t.state.HeldBy(summary)
+	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
+	defer cancel()
 	titles := t.Titles(ctx, ids)
 	for id := range ids {
 		facts := titles[id]

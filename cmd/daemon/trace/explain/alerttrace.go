@@ -56,7 +56,7 @@ func (t *tracer) linesFor(a record.Alert, lookup LookupResult) []v1.TracedAlert 
 	}
 
 	link := ""
-	if t.WebConsole != "" {
+	if t.WebConsole != "" && !a.ID.IsSummary() {
 		link = normalise.AlertLink(t.WebConsole, a.ID)
 	}
 	lines := make([]v1.TracedAlert, 0, len(traces))
@@ -124,7 +124,11 @@ func (t *tracer) tracesFor(a record.Alert, lookup LookupResult) []*alertTrace {
 		}
 	}
 
-	return lists.Map(destinations, func(d Destination) *alertTrace { return t.newAlertTrace(history, d) })
+	traces := lists.Map(destinations, func(d Destination) *alertTrace { return t.newAlertTrace(history, d) })
+	if a.ID.IsSummary() { // it belongs to one destination
+		return lists.Filter(traces, func(s *alertTrace) bool { return len(s.entries) > 0 || s.queued })
+	}
+	return traces
 }
 
 // newAlertHistory combines an alert's entries with its queued changes, its pending close requests

@@ -254,7 +254,7 @@ func (s *alertTrace) endedUnrecorded() bool {
 // changedUnrecorded reports whether SCOM may have a version that a gap in the record hides. It
 // queries SCOM, and thus only checks when the search found a single alert.
 func (s *alertTrace) changedUnrecorded() bool {
-	if len(s.found.Alerts) != 1 || len(s.allEntries) == 0 ||
+	if len(s.found.Alerts) != 1 || len(s.allEntries) == 0 || s.id.IsSummary() ||
 		!slices.ContainsFunc(s.Gaps, func(g Gap) bool { return g.Until.After(s.allEntries[0].At.Time()) }) {
 		return false
 	}

@@ -37,6 +37,8 @@ type Inputs struct {
 	DownServers []v1.NextTry
 	// Lookup queries SCOM for one alert. LookupWithRule also looks up the alert's Workflow.
 	Lookup, LookupWithRule func(id alert.ID) LookupResult
+	// Summarised lists the alerts that a summary holds now.
+	Summarised func(summary alert.ID) []v1.SummarisedAlert
 	// MuteOf returns the mute whose ID is in the entry's Detail, if the node still has it. A weekly
 	// window has an Until only if it was active at the entry's time.
 	MuteOf func(e *record.Entry) (_ v1.Mute, known bool)

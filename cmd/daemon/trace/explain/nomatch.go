@@ -46,6 +46,10 @@ func (t *tracer) explainNoMatch(search SearchFunc, result *v1.Trace) {
 	case t.hasLimits():
 		line.Answer = "The search was limited to alerts" + t.describeLimits() + "."
 		line.Do = "search without that limit"
+	case id.IsSummary():
+		line.Word = "Not sent yet"
+		line.Answer = "This is the ID of a summary. A storm's summary is sent after 30 seconds, if it still holds an alert."
+		line.Do = ""
 	case isID:
 		if lines := t.traceFromSCOM(id, &line); len(lines) > 0 {
 			result.Summary = t.summarize([][]v1.TracedAlert{lines})

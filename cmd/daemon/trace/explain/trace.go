@@ -61,6 +61,9 @@ func Explain(q Query, inputs Inputs, search SearchFunc) v1.Trace {
 		Since:    t.found.Coverage.Since.UTC(),
 		Searched: t.describeCoverage(),
 	}
+	if id, _ := t.alertID(); id.IsSummary() {
+		result.Summarised = t.Summarised(id)
+	}
 
 	t.omitsDetails = len(t.found.Alerts) > maxListedAlerts
 	var alerts [][]v1.TracedAlert
@@ -140,12 +143,12 @@ func (t *tracer) find(search SearchFunc) {
 
 // alertOrder is the order of a result's alerts, by the outcome of their first line. Outcomes that
 // need attention come first.
-var alertOrder = []string{v1.TracedParked, v1.TracedWaiting, v1.TracedMuted, v1.TracedHeld, skippedOpen,
+var alertOrder = []string{v1.TracedParked, v1.TracedWaiting, v1.TracedMuted, v1.TracedSummarised, v1.TracedHeld, skippedOpen,
 	v1.TracedLate, v1.TracedDelivered, v1.TracedQuiet, v1.TracedNone}
 
 // lineOrder is the order of one alert's lines. A Filter that excludes the alert comes after the
 // destinations that select it, because that is how alerts are routed to teams.
-var lineOrder = []string{v1.TracedParked, v1.TracedWaiting, v1.TracedMuted, skippedOpen,
+var lineOrder = []string{v1.TracedParked, v1.TracedWaiting, v1.TracedMuted, v1.TracedSummarised, skippedOpen,
 	v1.TracedLate, v1.TracedDelivered, v1.TracedQuiet, v1.TracedHeld, v1.TracedNone}
 
 // skippedOpen stands in these orders for an alert that was skipped, and is still open.
