@@ -59,7 +59,7 @@ func TestASearchIsTakenAsItWasTyped(t *testing.T) {
 		{"q=sql07+02:10&zone=CET&offset=60&what=held", 200, `sql07 02:10`},
 		{"q=" + strings.Repeat("%C3%BC", 200), 200, "ü"},
 		{"q=" + strings.Repeat("x", 201), 400, "it has 201 characters; the limit is 200"},
-		{"q=x&what=lost", 400, "what must be one of held, muted, waiting"},
+		{"q=x&what=lost", 400, "what must be one of held, muted, summarised"},
 		{"q=x&from=yesterday", 400, "from: expected"},
 		{"q=x&offset=99999", 400, "offset must be the minutes"},
 		{"q=busy", 429, "two searches are already running"},

@@ -93,7 +93,7 @@ func (o overviewView) MuteCard() muteCard {
 // search result, because the name in the title may be clipped.
 func (a Alerts) muteURL(r *alertRow) string {
 	first := &r.Lines[0].Traced
-	if r.State != "Open" || first.Name+first.Host == "" || !a.CanMute() {
+	if r.State != "Open" || first.Name+first.Host == "" || !a.CanMute() || r.IsSummary() {
 		return ""
 	}
 	form := url.Values{"host": {first.Host}, "alert": {human.Truncate(first.Name, maxLinkedText)}}
