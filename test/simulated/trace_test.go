@@ -226,7 +226,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(4 * time.Minute)
 				return id, id
 			}, "Delivered late",
-			"Moogsoft accepted it at TT, 1 min after it was raised. It was read at TT, and waited 1 min in this destination's queue. " +
+			"Moogsoft accepted it at TT, 1 min after it was raised. It was read at TT, and waited 45 s in this destination's queue. " +
 				"Do: compare the number of alerts at that time with `MaxRequestsPerMinute`, and check how fast the destination responds.",
 		},
 		"4 the only LAM is away": {

@@ -112,12 +112,14 @@ func (s *alertTrace) explainLateness(e *record.Entry) (why, advice string) {
 		why = joinSentences("This destination was only added at "+s.formatTime(due)+".", why)
 	}
 
+	// A full queue also delays the read, so the wait after the read may be only a part of its effect.
+	queuedFor := min(e.At.Sub(e.ReadAt), e.Delay)
 	switch began := s.found.Coverage.Since; {
 	case why != "", e.NoWorkflow:
 		return why, ""
-	case e.ReadAt != 0 && e.At.Sub(e.ReadAt) >= e.Delay/2:
+	case e.ReadAt != 0 && queuedFor >= max(e.Delay/4, e.Lateness):
 		return fmt.Sprintf("It was read at %s, and waited %s in this destination's queue.",
-				s.formatTime(e.ReadAt), human.Duration(min(e.At.Sub(e.ReadAt), e.Delay))),
+				s.formatTime(e.ReadAt), human.Duration(queuedFor)),
 			"compare the number of alerts at that time with `MaxRequestsPerMinute`, and check how fast the destination responds."
 	case e.LastModified.Time().Before(began):
 		return "It changed before the record begins, at " + s.formatTime(alert.MillisOf(began)) + ".", ""
