@@ -23,7 +23,7 @@ func TestTheStatusIsNotOKWhileASlowDestinationIsBehind(t *testing.T) {
 		go server.Serve(ln)
 		defer server.Close()
 		w.pass(time.Minute)
-		w.raise(50)
+		w.raise(800) // 16 at a time, so they take 150 s
 		w.pass(time.Minute)
 		for range 2 {
 			if v := w.status("primary").Verdict; v.Level != v1.Degraded || !strings.Contains(v.Text, "alerts/hook") {
