@@ -42,6 +42,9 @@ var stormCases = []stormCase{
 	{name: "limited", limit: pagerDutyLimit, compared: criticalAfterWarnings},
 	{name: "unlimited", compared: criticalAndLastWarning},
 	{name: "released", limit: pagerDutyLimit, oursOnly: criticalAfterAMute},
+	{name: "dead-servers", limit: pagerDutyLimit, summariseAfter: 10, oursOnly: deadServers},
+	{name: "flaps", limit: pagerDutyLimit, summariseAfter: 10, oursOnly: flappingMonitor},
+	{name: "switch", limit: pagerDutyLimit, summariseAfter: 10, oursOnly: failingSwitch},
 }
 
 // BenchmarkStorm compares a real node with a real Alertmanager. Each sends a storm to a PagerDuty of
