@@ -25,11 +25,13 @@ type changedEntry struct{ name, previous, receiver, filter, firstStart string }
 func (e changedEntry) kind() string { return strings.TrimRight(e.receiver, "0123456789") }
 
 func (e changedEntry) MarshalJSON() ([]byte, error) {
-	keys := map[string]string{"Name": e.name, "Type": e.kind(), "Filter": e.filter, "Url": "http://" + e.receiver + ":80"}
+	keys := map[string]any{"Name": e.name, "Type": e.kind(), "Filter": e.filter, "Url": "http://" + e.receiver + ":80"}
 	if e.kind() == "pagerduty" {
 		keys["RoutingKey"] = "plain:" + recipeSecrets["pagerduty-key"]
+		keys["SummariseAfter"] = 0 // a summary would page after the comparison with its preview
 	} else {
-		keys["Url"], keys["Body"] = keys["Url"]+"/events/scom", "wrapped"
+		keys["Url"] = "http://" + e.receiver + ":80/events/scom"
+		keys["Body"] = "wrapped"
 	}
 	for key, value := range map[string]string{"PreviousName": e.previous, "FirstStart": e.firstStart} {
 		if value != "" {
