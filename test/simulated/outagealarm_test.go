@@ -19,7 +19,7 @@ func TestAPagersOutageOutlastsItsWaitingAlerts(t *testing.T) {
 	const alarm = "destination-outage-pagerduty"
 	for _, status := range []int{http.StatusUnauthorized, http.StatusServiceUnavailable} {
 		t.Run(fmt.Sprint(status), func(t *testing.T) {
-			withRecipe(t, printedRecipe(t, "pagerduty"), site{settings: `"OutageAlertAfter": 300,`}, func(v *vendorSite) {
+			withRecipe(t, printedRecipe(t, "pagerduty").withoutSummaries(), site{settings: `"OutageAlertAfter": 300,`}, func(v *vendorSite) {
 				v.server.SetFaults(publishertest.Faults{Status: status})
 				for range 8 {
 					id := v.raise(1)[0]

@@ -154,7 +154,8 @@ func TestTheStatusAsksAgainIfTheClosesOfVanishedAlertsAreInterrupted(t *testing.
 		"settings": func(v *vendorSite) { v.change(v.leader(), `"MaxRequestsPerMinute":6`, `"MaxRequestsPerMinute":7`) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			withRecipe(t, printedRecipe(t, "pagerduty"), site{nodes: 3, node: fewHeartbeats(), settings: `"ReconcileMinutes": 5,`}, func(v *vendorSite) {
+			entry := printedRecipe(t, "pagerduty").withoutSummaries()
+			withRecipe(t, entry, site{nodes: 3, node: fewHeartbeats(), settings: `"ReconcileMinutes": 5,`}, func(v *vendorSite) {
 				confirm := func(when string, resolved int) {
 					v.wantFinding(when, alert.CauseVanished)
 					if _, err := v.operator(v.leader()).Confirm(v.t.Context()); err != nil {
