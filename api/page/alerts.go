@@ -128,7 +128,7 @@ type link struct{ URL, Text string }
 // sent by hand, for example because it is already waiting or its destination is unknown.
 func sendLink(a v1.TracedAlert) *link {
 	stream, destination, hasDestination := strings.Cut(a.Pipeline, "/")
-	if !hasDestination || a.Alert == "" || a.Removed || stream == "events" {
+	if !hasDestination || a.Alert == "" || a.Removed || stream == "events" || isSummary(a.Alert) {
 		return nil
 	}
 

@@ -223,7 +223,9 @@ func groupOutcomes(lines []outcomeLine) []outcome {
 }
 
 // IsSummary reports whether the connector has made the alert, so that SCOM does not have it.
-func (r *alertRow) IsSummary() bool {
-	id, err := alert.ParseID(r.ID)
+func (r *alertRow) IsSummary() bool { return isSummary(r.ID) }
+
+func isSummary(alertID string) bool {
+	id, err := alert.ParseID(alertID)
 	return err == nil && id.IsSummary()
 }

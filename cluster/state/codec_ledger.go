@@ -98,8 +98,8 @@ const minSummaryBytes = 8
 func (f *codec) summary(x *ledger.Summary) {
 	codeUnsigned(f, &x.Number)
 	f.number(&x.Kind)
-	f.bool(&x.Flaps)
-	f.string(&x.TemplateJSON)
+	f.bool(&x.Flaps, &x.HasNews)
+	f.string(&x.TemplateJSON, &x.Route)
 	f.size(&x.Held, &x.HeldAtOpening)
 	f.millis(&x.BeganAt, &x.AdmitsUntil)
 }

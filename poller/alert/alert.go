@@ -53,6 +53,10 @@ type Alert struct {
 	// again. The copy's ResolutionState is normally New.
 	FailedSinceResolved bool `json:"-"`
 
+	// Route is set only in a summary. It has the values that the Mapping gave its alerts, in the fields
+	// that choose a team or an urgency.
+	Route string `json:"-"`
+
 	// Host is the host that the alert is about, and HostRule says how it was determined. SCOM does
 	// not send them: the first caller that needs them computes them, and caches them here.
 	Host     string `json:"Host"`

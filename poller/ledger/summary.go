@@ -11,8 +11,10 @@ type Summary struct {
 	// TemplateJSON is the alert from which its events are made. It is stored because the close
 	// needs the same texts as the opening, even if all held alerts have ended during a restart.
 	TemplateJSON  string
-	Held          int // how many alerts it holds
-	HeldAtOpening int // the number in a storm's title; zero until the summary is first sent
+	Route         string // see alert.Alert.Route
+	HasNews       bool   // it must be sent again, because of a new fault among its alerts
+	Held          int    // how many alerts it holds
+	HeldAtOpening int    // the number in a storm's title; zero until the summary is first sent
 	// BeganAt and AdmitsUntil are by SCOM's clock. Until the latter, new alerts join a storm.
 	BeganAt, AdmitsUntil alert.Millis
 }

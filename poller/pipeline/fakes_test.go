@@ -484,6 +484,8 @@ func (e *fakeEncoder) Identity(a *alert.Alert) string {
 	return e.key(a)
 }
 
+func (e *fakeEncoder) Route(*alert.Alert) string { return "" }
+
 func (e *fakeEncoder) AppendVanished(dst []byte, a *alert.Alert, _ string) ([]byte, bool) {
 	return append(dst, body(a.Version())...), true
 }

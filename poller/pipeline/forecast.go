@@ -22,7 +22,7 @@ type Forecast struct {
 
 // NewForecast returns the Forecast for a pipeline that continues progress, which it only reads. mutes
 // may be nil.
-func NewForecast(cfg Config, filter decide.Filter, progress Ledger, mutes Mutes) *Forecast {
+func NewForecast(cfg Config, encoder Encoder, progress Ledger, mutes Mutes) *Forecast {
 	now := time.Now()
 	pos := progress.Position()
 	// Pretend that the pipeline starts a day from now. Every alert is then older than the start,
@@ -31,8 +31,9 @@ func NewForecast(cfg Config, filter decide.Filter, progress Ledger, mutes Mutes)
 	if !pos.Started && cfg.FirstStart == FirstStartNow {
 		pos.Floor = start
 	}
-	f := &Forecast{policy: cfg.Policy(filter), entry: progress.Entry}
-	f.summaries = summary.NewTracker(summary.Config{Limit: cfg.SummariseAfter, Policy: &f.policy}, progress.Flags().Summaries)
+	f := &Forecast{policy: cfg.Policy(encoder), entry: progress.Entry}
+	limits := summary.Config{Limit: cfg.SummariseAfter, Policy: &f.policy, Route: encoder.Route}
+	f.summaries = summary.NewTracker(limits, progress.Flags().Summaries)
 	f.times = decide.Times{
 		QueryStart:    start,
 		PipelineStart: start,
@@ -66,7 +67,7 @@ func (f *Forecast) Predict(a *alert.Alert, inGroups bool) Prediction {
 	}
 	f.mutes.addInputs(a, &known)
 	decision, _ := f.policy.Decide(a, known, &f.times)
-	if f.summaries.Concerns(a.ID, &known.Baseline) {
+	if f.summaries.Concerns(&known.Baseline) {
 		row := summary.Row{Alert: a, Known: &known, Committed: known.Last, Times: &f.times, Now: f.mutes.scomNow}
 		decision, _ = f.summaries.Decide(row, decision)
 	}

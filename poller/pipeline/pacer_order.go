@@ -29,8 +29,8 @@ type rank struct {
 	lastTurn *int // shared by all events with the same alert name
 	severity alert.Severity
 	released bool // a mute has withheld the alert
-	// isRoutine marks an event that tells the destination nothing new: a resend, a reminder, a minor
-	// update, or the end of an alert that a pager is not known to have.
+	// isRoutine marks an event that tells the destination nothing new: a resend, a monitor's reminder,
+	// a minor update, or the end of an alert that a pager is not known to have.
 	isRoutine bool
 	// silences marks a pager's resolve or acknowledge. Elsewhere, an end is ranked like its alert.
 	// Otherwise a chat could show "Closed" for a fault after the alert that reports its return.
@@ -81,7 +81,9 @@ func (c *pacer) rankOf(e *alert.Event) rank {
 func (c *pacer) isRoutine(e *alert.Event) bool {
 	last := c.pipeline.known(e.ID).Last
 	isResend := last.NeedsResend() && last.LastModified == e.LastModified
-	return isResend || e.Minor || e.Reminder
+	// The reminder of a rule's alert reports a new failure, and that of a summary may report new alerts.
+	isNewFault := e.Reminder && (e.Repeat.IsCounted || e.ID.IsSummary())
+	return !isNewFault && (isResend || e.Minor || e.Reminder)
 }
 
 // rankSilencing updates the ranks of a pager's resolves and acknowledges. They depend on whether the

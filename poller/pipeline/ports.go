@@ -87,6 +87,8 @@ type Encoder interface {
 	// Key returns the part of an identity by which a pager knows the alert. The Mapping may give
 	// several alerts the same key.
 	Key(identity string) string
+	// Route returns the alert.Alert.Route of a summary that would hold the alert.
+	Route(a *alert.Alert) string
 	// AppendVanished appends the close of an alert that SCOM no longer returns, so only the version
 	// fields of a are set. It returns false if it cannot make an event that matches the alert at
 	// the destination.

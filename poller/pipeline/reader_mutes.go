@@ -139,7 +139,7 @@ type muteView struct {
 
 // addInputs sets the fields of known that concern mutes.
 func (m *muteView) addInputs(a *alert.Alert, known *decide.Known) {
-	if a.ID.IsSummary() { // a mute applies to its members, which then leave it
+	if a.ID.IsSummary() { // a mute applies to its members, and it follows them
 		return
 	}
 	known.Muted = !m.covering(a).End.IsZero()

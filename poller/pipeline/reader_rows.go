@@ -57,7 +57,11 @@ func (r *reader) handleRow(ctx context.Context, row *row) error {
 	}
 
 	r.gatherInputs(row)
-	mayBeHeld := r.summaries.Concerns(row.ID, &row.known.Baseline)
+	if row.ID.IsSummary() {
+		r.decideSummary(row, r.summaries.Find(row.ID))
+		return r.applyDecision(ctx, row)
+	}
+	mayBeHeld := r.summaries.Concerns(&row.known.Baseline)
 	if mayBeHeld {
 		r.summaries.Observe(r.summaryInputs(row))
 	}

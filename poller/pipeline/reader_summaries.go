@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 	"scomconnector/poller/ledger"
 	"scomconnector/poller/summary"
 )
@@ -29,7 +30,9 @@ type SummaryStatus struct {
 
 func newSummaries(p *Pipeline) summaries {
 	stored := p.ledger.Flags().Summaries
-	cfg := summary.Config{Destination: p.cfg.Name, Limit: p.cfg.SummariseAfter, Policy: &p.policy, Label: p.labelOf}
+	cfg := summary.Config{
+		Destination: p.cfg.Name, Limit: p.cfg.SummariseAfter, Policy: &p.policy, Label: p.labelOf, Route: p.encoder.Route,
+	}
 	return summaries{Tracker: summary.NewTracker(cfg, stored), committed: stored}
 }
 
@@ -58,11 +61,20 @@ func (r *reader) summarise(row *row) {
 	}
 }
 
+// decideSummary decides about a summary's own row.
+func (r *reader) decideSummary(row *row, s *summary.Summary) {
+	policy := &r.pipeline.policy
+	row.known.ReminderGranted = row.known.ReminderGranted && s.NeedsReminder()
+	row.decision, row.next = policy.Decide(row.Alert, row.known, &r.query.times)
+	row.decision = s.Amend(row.decision, policy.IsOpen(row.known.Last), r.scomNow())
+}
+
 // advanceSummaries opens summaries, has their last members sent, and closes them. It sends no query, so
 // a summary opens even while SCOM is down.
 func (r *reader) advanceSummaries(ctx context.Context) {
+	now := r.scomNow()
 	if r.upToDate() && !r.retries.failing() {
-		r.summaries.Advance(r.scomNow())
+		r.summaries.Advance(now)
 	}
 
 	var changed []alert.ID
@@ -74,7 +86,10 @@ func (r *reader) advanceSummaries(ctx context.Context) {
 		if s.IsReleased() {
 			r.rereadMembers(s)
 		}
-		if r.needsEvent(s, known.Last) {
+		if known.InFlight && !s.IsWanted() && r.pipeline.policy.WithdrawsWaiting() && r.waitsToTrigger(s.ID()) {
+			r.inFlight.withdraw(s.ID())
+		}
+		if r.needsEvent(s, known, now) {
 			changed = append(changed, s.ID())
 		} else if s.HasEnded() && !known.InFlight {
 			r.summaries.Forget(s)
@@ -88,17 +103,24 @@ func (r *reader) advanceSummaries(ctx context.Context) {
 	r.commitBaselines(ctx)
 }
 
+// waitsToTrigger reports whether the summary's opening, or a reminder, is queued.
+func (r *reader) waitsToTrigger(id alert.ID) bool {
+	entry, waits := r.inFlight.getUnlessWithdrawn(id)
+	return r.waitsToPage(id) || waits && entry.eventKinds == onlyReminders
+}
+
 // needsEvent reports whether the summary differs from its last version.
-func (r *reader) needsEvent(s *summary.Summary, last ledger.Last) bool {
+func (r *reader) needsEvent(s *summary.Summary, known decide.Known, now alert.Millis) bool {
+	last := known.Last
 	switch {
 	case s.HasEnded():
 		return last.MayBeOpen()
 	case r.pipeline.policy.IsOpen(last):
-		return last.NeedsResend() || s.HasRepeatedSince(last)
+		return last.NeedsResend() || last.State != s.State(last) || !known.InFlight && s.IsDueAgain(now)
 	}
 	// After a restart, a poll may be about to show that the held alerts have ended.
 	hasTriedSCOM := r.upToDate() || r.retries.failing() || time.Since(r.start.startedAt) > maxCatchUpForSummary
-	return hasTriedSCOM && s.IsDue(r.scomNow())
+	return hasTriedSCOM && s.IsDue(now)
 }
 
 // maxCatchUpForSummary is how long a new pipeline may catch up before it opens a summary that is due.
@@ -132,9 +154,7 @@ func (r *reader) answerForSummaries(ctx context.Context, ids []alert.ID, onRow f
 		if !slices.Contains(ids, s.ID()) {
 			continue
 		}
-		last := r.knownForClose(s.ID()).Last
-		last.Repeat = r.pipeline.known(s.ID()).Last.Repeat
-		a := s.Row(last, r.scomNow(), r.query.times.Floor)
+		a := s.Row(r.knownForClose(s.ID()).Last, r.scomNow(), r.query.times.Floor)
 		onRow(alert.Row{ID: a.ID, Alert: a})
 		if err := r.processRow(ctx, a); err != nil {
 			return nil, err

@@ -22,14 +22,15 @@ const (
 	maxReturns = 200
 )
 
-// stormKind returns a checksum of what the alerts of one storm share.
-func stormKind(a *alert.Alert) uint64 {
-	return checksum(a.Name, a.Severity, a.Priority, a.IsMonitorAlert)
+// kinds are checksums of what an alert shares with others.
+type kinds struct {
+	storm uint64 // with the alerts of one storm
+	flap  uint64 // with those of its monitor on the same object
 }
 
-// flapKind is like stormKind, for the alerts of one monitor on one object.
-func flapKind(a *alert.Alert) uint64 {
-	return checksum(stormKind(a), cmp.Or(a.ObjectID, a.PrincipalName+a.ObjectPath+a.ObjectDisplayName))
+func kindsOf(a *alert.Alert, route string) kinds {
+	storm := checksum(a.Name, a.Severity, a.Priority, a.IsMonitorAlert, route)
+	return kinds{storm: storm, flap: checksum(storm, cmp.Or(a.ObjectID, a.PrincipalName+a.ObjectPath+a.ObjectDisplayName))}
 }
 
 func checksum(values ...any) uint64 {
@@ -40,7 +41,7 @@ func checksum(values ...any) uint64 {
 
 // arrival is one counted alert.
 type arrival struct {
-	id     alert.ID
+	key    uint64 // arrivals with the same key count once
 	at     alert.Millis
 	lasted time.Duration // how long the alert was open; zero if it still is
 }
@@ -50,7 +51,7 @@ type arrivals map[uint64][]arrival
 
 // add counts an alert once, and returns at most limit of the kind's alerts within the window.
 func (all arrivals) add(kind uint64, next arrival, now alert.Millis, window time.Duration, limit int) []arrival {
-	list := slices.DeleteFunc(all[kind], func(old arrival) bool { return old.id == next.id || !isWithin(old.at, now, window) })
+	list := slices.DeleteFunc(all[kind], func(old arrival) bool { return old.key == next.key || !isWithin(old.at, now, window) })
 	list = append(list, next)
 	all[kind] = list[max(0, len(list)-limit):]
 	return all[kind]
@@ -61,9 +62,9 @@ func isWithin(t, now alert.Millis, window time.Duration) bool { return now.Sub(t
 
 // counts finds storms and flapping among the alerts that are due at one destination.
 type counts struct {
-	due       arrivals                // by stormKind
-	returns   arrivals                // by flapKind
-	lastStorm map[uint64]alert.Millis // by stormKind
+	due       arrivals                // by kinds.storm
+	returns   arrivals                // by kinds.flap
+	lastStorm map[uint64]alert.Millis // by kinds.storm
 	sweptAt   alert.Millis
 }
 
@@ -73,15 +74,15 @@ func newCounts() counts {
 
 // addReturn counts a monitor's alert. It returns the number of its recent alerts on the same object,
 // and how long those that were never sent have lasted together.
-func (c *counts) addReturn(a *alert.Alert, now alert.Millis) (count int, lasted time.Duration) {
-	next := arrival{id: a.ID, at: alert.MillisOf(a.TimeAdded)}
+func (c *counts) addReturn(a *alert.Alert, kind kinds, now alert.Millis) (count int, lasted time.Duration) {
+	next := arrival{key: checksum(a.ID), at: alert.MillisOf(a.TimeAdded)}
 	if !isWithin(next.at, now, flapWindow) {
 		return 0, 0
 	}
 	if hasEnded(a) {
 		next.lasted = a.ClosedAt().Sub(next.at)
 	}
-	list := c.returns.add(flapKind(a), next, now, flapWindow, maxReturns)
+	list := c.returns.add(kind.flap, next, now, flapWindow, maxReturns)
 	for _, one := range list {
 		lasted += one.lasted
 	}
@@ -91,19 +92,22 @@ func (c *counts) addReturn(a *alert.Alert, now alert.Millis) (count int, lasted 
 // addDue counts an alert that would page now. If more than limit have, it returns until when the next
 // alert would exceed the limit too, and otherwise zero. Storms are counted when alerts are due, not
 // when they were raised, so a backlog and the end of a mute need no rule of their own.
-func (c *counts) addDue(a *alert.Alert, now alert.Millis, limit int) (stormUntil alert.Millis) {
-	kind := stormKind(a)
-	list := c.due.add(kind, arrival{id: a.ID, at: now}, now, StormWindow, limit+1)
+func (c *counts) addDue(a *alert.Alert, kind kinds, now alert.Millis, limit int) (stormUntil alert.Millis) {
+	next := arrival{key: checksum(a.ID), at: now}
+	if a.IsMonitorAlert { // each object counts once, or a few that flap would keep a storm going for ever
+		next.key = kind.flap
+	}
+	list := c.due.add(kind.storm, next, now, StormWindow, limit+1)
 	if len(list) <= limit {
 		return 0
 	}
-	c.lastStorm[kind] = now
+	c.lastStorm[kind.storm] = now
 	return list[1].at.Add(StormWindow)
 }
 
-// hadStorm reports whether alerts like a have recently exceeded the limit.
-func (c *counts) hadStorm(a *alert.Alert, now alert.Millis) bool {
-	return isWithin(c.lastStorm[stormKind(a)], now, flapWindow)
+// hadStorm reports whether alerts of this kind have recently exceeded the limit.
+func (c *counts) hadStorm(kind kinds, now alert.Millis) bool {
+	return isWithin(c.lastStorm[kind.storm], now, flapWindow)
 }
 
 // sweep forgets the kinds that have been quiet for longer than any window.

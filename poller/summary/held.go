@@ -21,15 +21,15 @@ type Row struct {
 func hasEnded(a *alert.Alert) bool { return a.ResolutionState >= alert.StateResolved }
 
 // Concerns reports whether Observe and Decide must be called for an alert with this baseline.
-func (t *Tracker) Concerns(id alert.ID, baseline *ledger.Baseline) bool {
-	return (t.Limit > 0 || baseline.HeldBy != 0) && !id.IsSummary()
+func (t *Tracker) Concerns(baseline *ledger.Baseline) bool {
+	return t.Limit > 0 || baseline.HeldBy != 0
 }
 
 // Observe notes that SCOM still has a held alert. It must be called for each row, even if that cannot
 // be decided yet.
 func (t *Tracker) Observe(row Row) {
 	if s := t.holderOf(row); s != nil && !hasEnded(row.Alert) {
-		t.hold(s, row)
+		s.put(row.ID, t.memberOf(s, row))
 	}
 }
 
@@ -40,20 +40,38 @@ func (t *Tracker) holderOf(row Row) *Summary {
 	return t.Find(row.Known.Baseline.HeldBy.ID())
 }
 
-// hold makes the alert a member, and notices if its rule has failed again.
-func (t *Tracker) hold(s *Summary, row Row) {
+// memberOf returns the alert as a member of s, which it may not be yet.
+func (t *Tracker) memberOf(s *Summary, row Row) member {
 	m, isMember := s.members[row.ID]
-	hasRepeated := isMember && row.RepeatCount > m.repeats
-	if !isMember && s.inherited { // the count is not stored, so only the last writer shows a repeat
-		hasRepeated = decide.RepeatCameLast(row.Alert) && alert.MillisOf(row.LastModified) > row.Times.EvaluatedUpTo
+	m.reading = t.reading
+	if isMember {
+		return m
 	}
-	s.hasRepeated = s.hasRepeated || hasRepeated && !s.isMonitorAlert
-
-	if !isMember && t.Label != nil {
+	if t.Label != nil {
 		m.label = t.Label(row.Alert)
 	}
-	m.repeats = max(m.repeats, row.RepeatCount)
-	m.reading = t.reading
+	// A member's repeats are not stored, so only the last writer shows one that no pipeline has read.
+	isUnread := s.inherited && alert.MillisOf(row.LastModified) > row.Times.EvaluatedUpTo
+	if isUnread && decide.RepeatCameLast(row.Alert) {
+		m.repeat.Count = uint32(row.RepeatCount - 1)
+	} else {
+		_, m.repeat = t.Policy.HasFailedAgain(row.Alert, alert.Repeat{}, false)
+	}
+	return m
+}
+
+// follow notes what the destination would get of a member, if it had been sent the alert.
+func (t *Tracker) follow(s *Summary, row Row, isDue bool) {
+	m := t.memberOf(s, row)
+	m.withheld = !isDue
+	m.acknowledged = row.ResolutionState == alert.StateAcknowledged
+	m.needsReminder = t.Policy.RemindInterval > 0 && t.Policy.WantsReminders(row.Alert, *row.Known)
+	if waitsForMute := row.Known.Muted && !row.Known.DroppedByMute; !waitsForMute {
+		intervalEnded := !isWithin(s.triggeredAt, row.Now, t.Policy.RemindInterval)
+		var failedAgain bool
+		failedAgain, m.repeat = t.Policy.HasFailedAgain(row.Alert, m.repeat, intervalEnded)
+		s.HasNews = s.HasNews || failedAgain && m.needsReminder && !row.Known.DroppedByMute
+	}
 	s.put(row.ID, m)
 }
 
@@ -73,10 +91,10 @@ func (t *Tracker) Decide(row Row, d decide.Decision) (decide.Decision, alert.Sum
 	case mayHaveArrived:
 	case hasEnded(row.Alert):
 		return t.decideEnd(row, d)
-	case d.Action == decide.Send:
-		return t.decideOpening(row, d)
+	default:
+		return t.decideOpen(row, d)
 	}
-	t.leave(row) // it was sent, or it is muted, acknowledged or no longer selected
+	t.leave(row)
 	return d, 0
 }
 
@@ -86,16 +104,22 @@ func (t *Tracker) leave(row Row) {
 	}
 }
 
-// decideOpening is Decide for an alert that would be opened at the destination.
-func (t *Tracker) decideOpening(row Row, d decide.Decision) (decide.Decision, alert.SummaryNumber) {
+// decideOpen is Decide for an open alert that the destination does not have.
+func (t *Tracker) decideOpen(row Row, d decide.Decision) (decide.Decision, alert.SummaryNumber) {
+	isDue := d.Action == decide.Send
 	s := t.holderOf(row)
-	if s == nil || !s.fits(row.Alert) {
+	// Once its summary is sent, an alert counts as sent. So the end of a mute does not make it new again.
+	stays := s != nil && s.keeps(row.Alert) && (isDue || s.wasSent() && !s.released)
+	if !stays {
 		t.leave(row)
+		if !isDue {
+			return d, 0
+		}
 		if s = t.join(row); s == nil {
 			return d, 0
 		}
-		t.hold(s, row)
 	}
+	t.follow(s, row, isDue)
 	if s.released {
 		return d, s.Number
 	}
@@ -108,9 +132,12 @@ func (t *Tracker) join(row Row) *Summary {
 		return nil
 	}
 	s := t.admit(row.Alert, row.Now)
-	if s != nil {
-		s.changedAt = row.Now
+	if s == nil {
+		return nil
 	}
+	s.changedAt = row.Now
+	// A person may have resolved the incident. If not, another trigger with its key pages nobody.
+	s.HasNews = s.HasNews || t.Policy.IsPager() && t.Policy.Ends == decide.EndsByKey
 	return s
 }
 

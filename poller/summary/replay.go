@@ -32,15 +32,17 @@ func CountNotifications(history []PastAlert, limit int, hold time.Duration) int 
 	r := replay{
 		Tracker: NewTracker(Config{Limit: limit, Policy: &decide.Policy{Hold: hold}}, nil),
 		holders: map[alert.ID]*Summary{},
+		due:     map[alert.ID]pastChange{},
 		opened:  map[*Summary]bool{},
 	}
 	var now alert.Millis
 	for _, change := range changesOf(history, hold) {
 		now = change.at
 		r.advance(now)
-		r.apply(change, hold)
+		r.apply(change)
 	}
-	r.advance(now.Add(flapCalm))
+	r.advance(now.Add(gatherTime))
+	r.advance(now.Add(gatherTime + flapCalm))
 	return r.sent + len(r.opened)
 }
 
@@ -64,7 +66,8 @@ func changesOf(history []PastAlert, hold time.Duration) (changes []pastChange) {
 // replay is a Tracker whose destination accepts everything at once.
 type replay struct {
 	*Tracker
-	holders map[alert.ID]*Summary // by member
+	holders map[alert.ID]*Summary   // by member
+	due     map[alert.ID]pastChange // of the members
 	opened  map[*Summary]bool
 	sent    int // alerts
 }
@@ -72,6 +75,11 @@ type replay struct {
 func (r *replay) advance(now alert.Millis) {
 	r.Advance(now)
 	for _, s := range r.All() {
+		if s.unproven && s.released {
+			r.Forget(s)
+			r.judgeAnew(s)
+			continue
+		}
 		// A summary that is released now has been due before, if it has members.
 		if s.IsDue(now) || s.released && (s.Flaps || len(s.members) > 0) {
 			r.opened[s] = true
@@ -83,7 +91,15 @@ func (r *replay) advance(now alert.Millis) {
 	}
 }
 
-func (r *replay) apply(change pastChange, hold time.Duration) {
+// judgeAnew replays the members of a summary that was no storm.
+func (r *replay) judgeAnew(s *Summary) {
+	for id := range s.members {
+		delete(r.holders, id)
+		r.apply(r.due[id])
+	}
+}
+
+func (r *replay) apply(change pastChange) {
 	a := &alert.Alert{
 		ID: change.ID, Name: change.Name, PrincipalName: change.Host, ObjectDisplayName: change.Object,
 		Severity: change.Severity, Priority: change.Priority, IsMonitorAlert: change.IsMonitorAlert,
@@ -97,9 +113,10 @@ func (r *replay) apply(change pastChange, hold time.Duration) {
 		}
 		holder.put(a.ID, member{})
 		r.holders[a.ID] = holder
+		r.due[a.ID] = change
 	case holder != nil:
 		holder.remove(a.ID, change.at)
-	case a.IsMonitorAlert && change.at < change.RaisedAt.Add(hold):
+	case a.IsMonitorAlert && change.at < change.RaisedAt.Add(r.Policy.Hold):
 		a.ResolutionState = alert.StateClosed
 		r.join(Row{Alert: a, Now: change.at})
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/ledger"
 )
@@ -20,7 +21,7 @@ const (
 )
 
 // encodeTemplate returns the fields of a member that its summary repeats. They include those by which
-// a Mapping or the receiver may choose a team.
+// the receiver may choose a team.
 func encodeTemplate(a *alert.Alert, flaps bool) (string, error) {
 	template := alert.Alert{
 		Name: a.Name, Severity: a.Severity, Priority: a.Priority, IsMonitorAlert: a.IsMonitorAlert,
@@ -49,6 +50,7 @@ func (s *Summary) Heading() *alert.Alert {
 	a := &alert.Alert{}
 	_ = json.Unmarshal([]byte(s.TemplateJSON), a) // encodeTemplate has written it
 	a.ID = s.ID()
+	a.Route = s.Route
 	if s.Flaps {
 		a.Name += " (keeps returning)"
 		return a
@@ -58,30 +60,35 @@ func (s *Summary) Heading() *alert.Alert {
 	return a
 }
 
-// Row returns the summary as SCOM would return an alert. last is its newest version that is sent or
-// in flight. No alert counts as new before floor.
+// State returns the summary's resolution state. last is its newest version that is sent or in flight.
+func (s *Summary) State(last ledger.Last) uint8 {
+	switch {
+	case s.HasEnded():
+		return alert.StateClosed
+	case !last.MayBeOpen():
+	case len(s.members) == 0 || s.inherited:
+		return last.State
+	case !s.hasMember(func(m member) bool { return !m.acknowledged }):
+		return alert.StateAcknowledged
+	}
+	return alert.StateNew
+}
+
+// Row returns the summary as SCOM would return an alert. No alert counts as new before floor.
 //
-// The version changes only when the summary opens, repeats or ends, so only a reminder has the current
-// count. An update would be a message in a chat, and would page if a person has resolved the incident.
+// The version changes only with the State, because each update would be a message in a chat. So only a
+// reminder has the current count.
 func (s *Summary) Row(last ledger.Last, now, floor alert.Millis) *alert.Alert {
 	s.HeldAtOpening = cmp.Or(s.HeldAtOpening, s.Held)
+	s.unproven = false
 	a := s.Heading()
-	if s.HasEnded() {
-		a.ResolutionState = alert.StateClosed
+	a.ResolutionState = s.State(last)
+	modified := last.LastModified
+	if !last.Exists() || a.ResolutionState != last.State {
+		modified = max(now, floor, modified+1)
 	}
-	s.modifiedAt = max(s.modifiedAt, last.LastModified)
-	s.repeats = max(s.repeats, int64(last.Repeat.Count))
-	if s.hasRepeated || !last.Exists() || a.Closed() != last.IsClosed() {
-		s.modifiedAt = max(now, floor, s.modifiedAt+1)
-	}
-	if s.hasRepeated && last.Exists() {
-		s.repeats++
-	}
-	s.hasRepeated = false
-
-	a.RepeatCount = s.repeats
-	a.LastModified = s.modifiedAt.Time()
-	a.TimeAdded = min(max(s.BeganAt, floor), s.modifiedAt).Time()
+	a.LastModified = modified.Time()
+	a.TimeAdded = min(max(s.BeganAt, floor), modified).Time()
 	if a.Closed() {
 		a.TimeResolved = a.LastModified
 	}
@@ -89,10 +96,27 @@ func (s *Summary) Row(last ledger.Last, now, floor alert.Millis) *alert.Alert {
 	return a
 }
 
+// Amend changes the decision about the summary's own row, so that it pages only when a member would.
+func (s *Summary) Amend(d decide.Decision, isOpen bool, now alert.Millis) decide.Decision {
+	switch {
+	case s.HasEnded():
+		return d
+	case !isOpen && !s.IsDue(now):
+		return decide.Decision{Action: decide.Ignore}
+	case isOpen && s.IsDueAgain(now) && d.Action.IsHandled():
+		d = decide.Decision{Action: decide.Send, Reminder: decide.RemindNow}
+	case isOpen && !d.Reminder.IsSent():
+		return d
+	}
+	s.HasNews = false
+	s.triggeredAt = now
+	return d
+}
+
 func (s *Summary) describe() string {
 	switch {
 	case s.HasEnded(), s.Held == 0 && !s.Flaps:
-		return "The held alerts have ended, or were sent one by one."
+		return "The held alerts have ended, or were sent one by one. Those that were sent stay open."
 	case s.Flaps:
 		return "This alert keeps opening and closing. Its next returns are held back, " +
 			"until it has not changed for 30 minutes."

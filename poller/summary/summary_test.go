@@ -52,18 +52,24 @@ func TestNotifications(t *testing.T) {
 		hold   time.Duration
 		want   int
 	}{
-		"as many as the limit":         {none.add("Down", 1, 10, 0, 0), 0, 10},
-		"300 of which 3 stay":          {none.add("Down", 1, 297, 0, time.Hour).add("Down", 298, 300, time.Second, 0), 0, 14},
-		"300 that all stay":            {none.add("Down", 1, 300, 0, 0), 0, 11},
-		"a storm of a few seconds":     {none.add("Down", 1, 300, 0, 10*time.Second), 0, 10},
-		"two names":                    {none.add("Down", 1, 50, 0, 0).add("Full", 1, 50, 0, 0), 0, 22},
-		"15 of a monitor that stay":    {none.add("Down", 1, 15, 0, 0), 0, 16},
-		"40 flaps":                     {none.repeated(40, 1, 8*time.Second, 7*time.Second), 0, 4},
-		"40 flaps within the hold":     {none.repeated(40, 1, 8*time.Second, 7*time.Second), time.Minute, 1},
-		"four blips within the hold":   {none.repeated(4, 1, time.Minute, time.Second), time.Minute, 0},
-		"one fault in each hour":       {none.repeated(9, 1, time.Hour, time.Minute), 0, 9},
-		"a rule does not flap":         {none.repeated(9, 1, time.Minute, time.Second).ofRules(), 0, 9},
-		"a switch that fails 6 times":  {none.repeated(6, 300, 15*time.Minute, 3*time.Minute), 0, 16},
+		"as many as the limit":        {none.add("Down", 1, 10, 0, 0), 0, 10},
+		"300 of which 3 stay":         {none.add("Down", 1, 297, 0, time.Hour).add("Down", 298, 300, time.Second, 0), 0, 14},
+		"300 that all stay":           {none.add("Down", 1, 300, 0, 0), 0, 11},
+		"a storm of a few seconds":    {none.add("Down", 1, 300, 0, 10*time.Second), 0, 10},
+		"two names":                   {none.add("Down", 1, 50, 0, 0).add("Full", 1, 50, 0, 0), 0, 22},
+		"15 of a monitor that stay":   {none.add("Down", 1, 15, 0, 0), 0, 16},
+		"40 flaps":                    {none.repeated(40, 1, 8*time.Second, 7*time.Second), 0, 4},
+		"40 flaps within the hold":    {none.repeated(40, 1, 8*time.Second, 7*time.Second), time.Minute, 1},
+		"four blips within the hold":  {none.repeated(4, 1, time.Minute, time.Second), time.Minute, 0},
+		"one fault in each hour":      {none.repeated(9, 1, time.Hour, time.Minute), 0, 9},
+		"a rule does not flap":        {none.repeated(9, 1, time.Minute, time.Second).ofRules(), 0, 9},
+		"a switch that fails 6 times": {none.repeated(6, 300, 15*time.Minute, 3*time.Minute), 0, 16},
+		"one return after a storm":    {none.add("Down", 1, 15, 0, time.Minute).add("Down", 1, 1, time.Hour, 0), 0, 12},
+		"flapping after a storm":      {none.add("Down", 1, 15, -10*time.Minute, time.Minute).repeated(40, 1, 150*time.Second, time.Minute), 0, 14},
+		"a fault among four that flap after a storm": {
+			none.add("Down", 1, 15, -time.Minute, 40*time.Second).repeated(100, 4, 90*time.Second, time.Minute).add("Down", 99, 99, time.Hour, 0),
+			0, 16,
+		},
 		"a switch that fails each day": {none.repeated(2, 300, 24*time.Hour, 3*time.Minute), 0, 22},
 	} {
 		if got := CountNotifications(test.alerts, 10, test.hold); got != test.want {
@@ -81,7 +87,7 @@ func TestAlertsAreSentWhenNoFurtherSummaryCanBeStored(t *testing.T) {
 	}
 	size := 0
 	for _, s := range tracker.Stored() {
-		size += fixedBytes + len(s.TemplateJSON)
+		size += storedBytes(s)
 	}
 	if last.Action != decide.Send || size > maxStoredBytes || len(tracker.All()) < 50 {
 		t.Errorf("the last decision is %+v, with %d summaries in %d bytes", last, len(tracker.All()), size)

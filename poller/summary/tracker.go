@@ -15,7 +15,7 @@ import (
 const (
 	maxStoredBytes      = 24 << 10
 	maxBytesForFlapping = 18 << 10
-	fixedBytes          = 48 // of a stored summary, without its TemplateJSON
+	fixedBytes          = 48 // of a stored summary, without its texts
 )
 
 // Config holds the settings of a Tracker.
@@ -26,6 +26,8 @@ type Config struct {
 	Policy *decide.Policy
 	// Label returns the text by which a summary names one of its members. It may be nil.
 	Label func(*alert.Alert) string
+	// Route returns the alert.Alert.Route of a summary that would hold the alert. It may be nil.
+	Route func(*alert.Alert) string
 }
 
 // Tracker holds the summaries of one destination. It is not safe for concurrent use.
@@ -40,8 +42,9 @@ type Tracker struct {
 func NewTracker(cfg Config, stored []ledger.Summary) *Tracker {
 	t := &Tracker{Config: cfg, counts: newCounts()}
 	for _, record := range stored {
-		s := &Summary{Summary: record, members: map[alert.ID]member{}, inherited: true, released: cfg.Limit == 0}
-		s.isMonitorAlert = s.Heading().IsMonitorAlert
+		s := newSummary(record)
+		s.inherited = true
+		s.released = cfg.Limit == 0
 		t.summaries = append(t.summaries, s)
 	}
 	return t
@@ -73,7 +76,11 @@ func (t *Tracker) Forget(ended *Summary) {
 func (t *Tracker) Advance(now alert.Millis) {
 	t.counts.sweep(now)
 	for _, s := range t.summaries {
-		if s.isOver(now, t.Limit) {
+		wasNoStorm := s.unproven && !s.gathers(now)
+		if wasNoStorm && !s.released {
+			delete(t.counts.lastStorm, s.Kind) // or its members would join the next unproven summary
+		}
+		if wasNoStorm || s.isOver(now, t.Limit) {
 			s.Release()
 		}
 	}
@@ -82,7 +89,7 @@ func (t *Tracker) Advance(now alert.Millis) {
 // UntilNextOpening returns the time until a storm's summary becomes due, if one is still gathering.
 func (t *Tracker) UntilNextOpening(now alert.Millis) (wait time.Duration, gathers bool) {
 	for _, s := range t.summaries {
-		if !s.Flaps && isWithin(s.BeganAt, now, gatherTime) {
+		if s.gathers(now) {
 			return s.BeganAt.Add(gatherTime).Sub(now), true
 		}
 	}
@@ -112,11 +119,16 @@ func (t *Tracker) FinishReading(now alert.Millis) {
 // admit counts a new alert, and returns the summary that it joins, or nil. The alert may have ended
 // before it was sent, and then counts only as flapping.
 func (t *Tracker) admit(a *alert.Alert, now alert.Millis) *Summary {
+	record := ledger.Summary{BeganAt: now}
+	if t.Route != nil {
+		record.Route = t.Route(a)
+	}
+	kind := kindsOf(a, record.Route)
 	var returns int
 	var lasted time.Duration
 	if a.IsMonitorAlert { // a rule's alerts on one object may be different faults
-		returns, lasted = t.counts.addReturn(a, now)
-		if s := t.admitting(flapKind(a), now); s != nil {
+		returns, lasted = t.counts.addReturn(a, kind, now)
+		if s := t.admitting(kind.flap, now); s != nil {
 			return s
 		}
 	}
@@ -127,19 +139,25 @@ func (t *Tracker) admit(a *alert.Alert, now alert.Millis) *Summary {
 	}
 
 	// A summary of flapping counts towards a storm too, or one flapping switch would open hundreds.
-	until := t.counts.addDue(a, now, t.Limit)
-	if until == 0 && returns > 1 && t.counts.hadStorm(a, now) { // the switch has probably failed again
-		until = now.Add(gatherTime)
-	}
-	storm := t.admitting(stormKind(a), now)
-	switch {
-	case storm == nil && until == 0 && flaps:
-		return t.begin(a, ledger.Summary{Kind: flapKind(a), Flaps: true, BeganAt: now})
-	case hasEnded(a), storm == nil && until == 0:
+	until := t.counts.addDue(a, kind, now, t.Limit)
+	storm := t.admitting(kind.storm, now)
+	stormMayReturn := returns > 1 && !hasEnded(a) && t.counts.hadStorm(kind, now)
+	switch inStorm := storm != nil || until != 0 || stormMayReturn; {
+	case !inStorm && flaps:
+		record.Kind = kind.flap
+		record.Flaps = true
+		return t.begin(a, record)
+	case !inStorm, hasEnded(a):
 		return nil
 	case storm == nil:
-		return t.begin(a, ledger.Summary{Kind: stormKind(a), BeganAt: now, AdmitsUntil: until})
+		record.Kind = kind.storm
+		record.AdmitsUntil = now.Add(gatherTime)
+		if storm = t.begin(a, record); storm == nil {
+			return nil
+		}
+		storm.unproven = true
 	}
+	storm.unproven = storm.unproven && until == 0
 	storm.AdmitsUntil = max(storm.AdmitsUntil, until)
 	return storm
 }
@@ -154,9 +172,9 @@ func (t *Tracker) admitting(kind uint64, now alert.Millis) *Summary {
 func (t *Tracker) begin(a *alert.Alert, record ledger.Summary) *Summary {
 	var err error
 	record.TemplateJSON, err = encodeTemplate(a, record.Flaps)
-	size := fixedBytes + len(record.TemplateJSON)
+	size := storedBytes(record)
 	for _, s := range t.summaries {
-		size += fixedBytes + len(s.TemplateJSON)
+		size += storedBytes(s.Summary)
 	}
 	if err != nil || size > maxStoredBytes || record.Flaps && size > maxBytesForFlapping {
 		return nil
@@ -167,7 +185,11 @@ func (t *Tracker) begin(a *alert.Alert, record ledger.Summary) *Summary {
 	for record.Number <= ledger.EndedWhileHeld || t.Find(record.Number.ID()) != nil {
 		record.Number++
 	}
-	s := &Summary{Summary: record, members: map[alert.ID]member{}, isMonitorAlert: a.IsMonitorAlert}
+	s := newSummary(record)
 	t.summaries = append(slices.Clip(t.summaries), s)
 	return s
+}
+
+func storedBytes(record ledger.Summary) int {
+	return fixedBytes + len(record.TemplateJSON) + len(record.Route)
 }

@@ -27,6 +27,9 @@ func appendEvent(dst []byte, e *normalise.Event) []byte {
 	text := normalise.ClipChars(e.Details(), maxText)
 	var fields, links, endSuffix string
 	switch ends := e.EndsAlert(); {
+	case ends && e.ID.IsSummary(): // it may follow an alert that is still open
+		severity = ""
+		endSuffix = " (only the summary)"
 	case ends && e.Alert != nil && !e.Alert.TimeAdded.IsZero(): // the channel already has the description
 		severity = ""
 		text = ""

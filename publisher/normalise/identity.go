@@ -178,7 +178,7 @@ func (n *Normaliser) applyUncounted(e *Event, a *alert.Alert, isSelected func(ma
 		if !isSelected(m) {
 			continue
 		}
-		if v, err := ev.evalMapping(m.expr); err == nil {
+		if v, err := n.mappedValue(ev, &m, a); err == nil {
 			_ = m.set(e, v) // the default stays, as in Append
 		}
 	}

@@ -161,7 +161,7 @@ func (n *Normaliser) applyMapping(e *Event, a *alert.Alert) {
 		if entry.field == "severity" && stateSetsSeverity && !entry.allowsAnyType && !n.cfg.ForSCOMEvents {
 			continue
 		}
-		v, err := ev.evalMapping(entry.expr)
+		v, err := n.mappedValue(ev, entry, a)
 		if err == nil {
 			err = entry.set(e, v)
 		}
@@ -243,9 +243,6 @@ func (m *mappingEntry) setText(e *Event, s string) error {
 	case TextSignature, TextExternalID:
 		if s == "" {
 			return errors.New("gave an empty text; alerts would be folded into one")
-		}
-		if e.ID.IsSummary() { // with a member's key, its close would resolve that member's incident
-			return nil
 		}
 		if m.textIndex == TextSignature {
 			s = boundedSignature(s)

@@ -130,7 +130,7 @@ func (v *vendorSite) playStorm(crashes bool) {
 	if left := v.held(lasting); len(left) > 0 || v.incidentTitled(stormTitle).Status != "resolved" {
 		v.t.Errorf("%v have not paged, or the summary is open", left)
 	}
-	if requests := len(v.server.Received()); requests > 14+11 {
+	if requests := len(v.server.Received()); requests > 14+11+2 { // a new alert may trigger the summary again
 		v.t.Errorf("%d requests, want none for the closes of the held alerts", requests)
 	}
 	if s := v.status(v.leader()); len(s.Pipelines[0].Summaries) > 0 || s.Verdict.Level != v1.OK {
@@ -158,7 +158,7 @@ func TestAChatReadsTheSummarysTitleInItsCloseAfterARestart(t *testing.T) {
 		v.start("primary")
 		v.pass(7 * time.Minute)
 		text, _ := v.shown()
-		v.textHas(text, "Closed: "+stormTitle)
+		v.textHas(text, "Closed: "+stormTitle+" (only the summary)")
 		if all := fmt.Sprint(v.messages()); strings.Contains(all, "Opened and closed") {
 			v.t.Errorf("the chat got the closes of held alerts: %s", all)
 		}
@@ -235,7 +235,7 @@ func TestTheWindowOfAStormSlides(t *testing.T) {
 
 func TestARulesHeldAlertsAreNotSentLaterButRepeatTheirSummary(t *testing.T) {
 	atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
-		ids := v.raiseStorm(15, func(a *scomtest.Alert) { a.IsMonitorAlert = false })
+		ids := v.raiseStorm(15, ofARule)
 		v.wantIncidents("in the storm", time.Minute, 11, 11)
 		title := heartbeatName + " on 5 or more other objects"
 		v.pager.Resolve(v.incidentTitled(title).Key, "Sam")

@@ -133,6 +133,9 @@ func (e *pipelineEncoder) Identity(a *alert.Alert) string {
 	return e.alertNormaliser.Load().Identity(a)
 }
 
+// Route returns what the alerts of one summary must share. Call it only after the method prepare.
+func (e *pipelineEncoder) Route(a *alert.Alert) string { return e.alertNormaliser.Load().Route(a) }
+
 // AppendVanished appends an event that closes an alert which SCOM no longer returns. It returns
 // false if it cannot make such an event. Call it only after the method prepare.
 func (e *pipelineEncoder) AppendVanished(dst []byte, a *alert.Alert, identity string) ([]byte, bool) {

@@ -14,7 +14,6 @@ import (
 	"scomconnector/cmd/daemon/mute"
 	"scomconnector/cmd/daemon/trace"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/decide"
 	"scomconnector/poller/ledger"
 	"scomconnector/poller/pipeline"
 )
@@ -233,6 +232,6 @@ func (s sendRequests) Cancel(ctx context.Context, ids []alert.ID) error {
 
 // NewForecast returns a forecast of what a pipeline would send with cfg, if it continued the progress
 // that st holds for the named pipeline.
-func NewForecast(st *state.State, name string, cfg pipeline.Config, filter decide.Filter, mutes *mute.Set) *pipeline.Forecast {
-	return pipeline.NewForecast(cfg, filter, &termLedger{state: st, pipeline: name}, asPollerMutes(mutes))
+func NewForecast(st *state.State, name string, cfg pipeline.Config, encoder pipeline.Encoder, mutes *mute.Set) *pipeline.Forecast {
+	return pipeline.NewForecast(cfg, encoder, &termLedger{state: st, pipeline: name}, asPollerMutes(mutes))
 }

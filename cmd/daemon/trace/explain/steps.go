@@ -21,7 +21,9 @@ func (s *alertTrace) timeline() []v1.TracedStep {
 	add := func(at alert.Millis, text string) {
 		steps = append(steps, v1.TracedStep{At: at.Time(), Clock: s.formatShortTime(at), Text: text})
 	}
-	if s.raisedAt != 0 {
+	if s.id.IsSummary() && s.raisedAt != 0 {
+		add(s.raisedAt, "the first alert was held back")
+	} else if s.raisedAt != 0 {
 		add(s.raisedAt, "raised in SCOM")
 	}
 
@@ -43,7 +45,7 @@ func (s *alertTrace) timeline() []v1.TracedStep {
 		case e.Pipeline == "":
 			add(e.At, s.describeCloseRequest(e))
 		default:
-			if e.ReadAt != 0 && e.ReadAt != lastReadAt {
+			if e.ReadAt != 0 && e.ReadAt != lastReadAt && !s.id.IsSummary() {
 				lastReadAt = e.ReadAt
 				add(lastReadAt, "read from SCOM")
 			}

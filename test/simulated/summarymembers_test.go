@@ -1,0 +1,207 @@
+package simulated
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/lists"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
+)
+
+// These tests check that a summary pages when, and only when, one of its alerts would.
+
+func ofARule(a *scomtest.Alert) { a.IsMonitorAlert = false }
+
+func (v *vendorSite) resolveAll() {
+	for _, i := range v.pager.Incidents() {
+		v.pager.Resolve(i.Key, "Sam")
+	}
+}
+
+func TestANewAlertTriggersItsSummaryAgain(t *testing.T) {
+	for name, isMonitorAlert := range map[string]bool{"monitors": true, "rules": false} {
+		t.Run(name, func(t *testing.T) {
+			atPagerDuty(t, recipe{"RemindMinutes": 0}, site{nodes: 1}, func(v *vendorSite) {
+				raise := func(server int) {
+					a := deadServer(server)
+					a.IsMonitorAlert = isMonitorAlert
+					v.group.Raise(a)
+				}
+				for server := range 15 {
+					raise(server)
+				}
+				v.wantIncidents("in the storm", time.Minute, 11, 11)
+				raise(100)
+				v.wantIncidents("while the incident is open", time.Minute, 11, 11)
+				v.resolveAll()
+				v.wantIncidents("without a new alert", time.Minute, 11, 0)
+				raise(101)
+				v.wantIncidents("after a new alert", 5*time.Second, 12, 1)
+			})
+		})
+	}
+}
+
+func TestAFlappingMonitorThatReturnsTriggersItsResolvedSummary(t *testing.T) {
+	atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
+		v.flap(5)
+		v.pass(time.Minute)
+		v.resolveAll()
+		v.wantIncidents("while it is healthy", 15*time.Minute, 4, 0)
+		v.group.Raise(deadServer(0))
+		v.wantIncidents("after its return", 5*time.Second, 5, 1)
+	})
+}
+
+func TestAfterAStormOneServerIsNoStorm(t *testing.T) {
+	atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
+		ids := v.raiseStorm(15)
+		v.pass(time.Minute)
+		v.closeAll(ids)
+		v.wantIncidents("after the storm", 10*time.Minute, 11, 0)
+		id := v.group.Raise(deadServer(0))
+		v.wantIncidents("after one return", 40*time.Second, 12, 1)
+		if len(v.held([]string{id})) > 0 {
+			v.t.Error("a summary was sent instead of the alert")
+		}
+		v.closeAll([]string{id})
+		v.flap(20)
+		v.wantIncidents("after 20 flaps", 0, 14, 1)
+		v.incidentTitled(flapTitle)
+	})
+}
+
+func TestTheEndOfAMuteDoesNotPageForAlertsOfASentSummary(t *testing.T) {
+	atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
+		v.raiseStorm(60, ofARule)
+		v.pass(time.Minute)
+		v.muteForMinutes(20, v1.MuteSelection{Host: "srv*"})
+		v.wantIncidents("during the mute", 19*time.Minute, 11, 11)
+		v.resolveAll()
+		v.wantIncidents("after the mute", 10*time.Minute, 11, 0)
+	})
+}
+
+func TestASummaryIsNotRemindedUnlessOneOfItsAlertsWouldBe(t *testing.T) {
+	for name, silence := range map[string]func(v *vendorSite, ids []string){
+		"scheduled": func(v *vendorSite, ids []string) {
+			for _, id := range ids {
+				v.group.SetState(id, 250, onCall)
+			}
+		},
+		"muted": func(v *vendorSite, _ []string) { v.muteForMinutes(480, v1.MuteSelection{Host: "srv*"}) },
+		"closed": func(v *vendorSite, ids []string) {
+			v.pass(57 * time.Minute)
+			v.closeAll(ids)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
+				ids := v.raiseStorm(30)
+				v.pass(time.Minute)
+				silence(v, ids)
+				v.resolveAll()
+				v.wantIncidents("after the reminder's time", 65*time.Minute, 11, 0)
+			})
+		})
+	}
+}
+
+func TestAQueuedSummaryIsWithdrawnWithItsAlerts(t *testing.T) {
+	atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
+		v.server.SetFaults(publishertest.Faults{Status: http.StatusServiceUnavailable})
+		ids := v.raiseStorm(30)
+		v.pass(time.Minute)
+		v.closeAll(ids)
+		v.pass(10 * time.Second)
+		v.server.SetFaults(publishertest.Faults{})
+		v.wantIncidents("after the outage", 10*time.Minute, 0, 0)
+	})
+}
+
+func TestASummaryIsAcknowledgedWithItsAlerts(t *testing.T) {
+	atPagerDuty(t, recipe{"Changes": "state"}, site{nodes: 1}, func(v *vendorSite) {
+		v.flap(3)
+		id := v.group.Raise(deadServer(0))
+		v.pass(10 * time.Second)
+		v.group.SetState(id, 249, onCall)
+		v.pass(10 * time.Second)
+		if got := v.incidentTitled(flapTitle).Status; got != "acknowledged" {
+			v.t.Errorf("the summary is %s", got)
+		}
+	})
+}
+
+func TestAlertsShareASummaryOnlyIfTheMappingRoutesThemAlike(t *testing.T) {
+	mapping := recipe{"severity": "host startsWith 'prod' ? 5 : 2", "custom_info.team": "host startsWith 'prod' ? 'ops' : 'lab'"}
+	atPagerDuty(t, recipe{"Mapping": mapping}, site{nodes: 1}, func(v *vendorSite) {
+		v.raiseStorm(12)
+		v.raiseStorm(15, func(a *scomtest.Alert) { a.PrincipalName = "prod-" + a.PrincipalName })
+		v.wantIncidents("in both storms", time.Minute, 22, 22)
+		production := v.incidentTitled(heartbeatName + " on 5 or more other objects")
+		if production.Severity != "critical" || production.Details["team"] != "ops" {
+			v.t.Errorf("got %+v, want it critical and for ops", production)
+		}
+	})
+}
+
+func TestASummaryHasAKeyOfItsOwnAtAPagingWebhook(t *testing.T) {
+	entry := recipe{
+		"Name": "tickets", "Type": "webhook", "Url": "https://example.com/events", "Body": "object", "Pages": true,
+		"Mapping": recipe{"key": "host", "ended": "closed"},
+	}
+	withRecipe(t, entry, site{nodes: 1}, func(v *vendorSite) {
+		v.flap(4)
+		v.group.Raise(deadServer(0))
+		v.pass(32 * time.Minute)
+		bodies := lists.Map(v.server.Received(), func(e publishertest.Event) string { return string(e.Body) })
+		ofServer := lists.Filter(bodies, func(body string) bool { return strings.Contains(body, `"key":"srv000`) })
+		if len(ofServer) != 7 || !strings.Contains(ofServer[6], `"ended":false`) {
+			v.t.Errorf("the server's incident is not open in the end: %s", bodies)
+		}
+	})
+}
+
+func TestAChatReadsOfAHeldAlertsNewFaultDespiteANoisyOne(t *testing.T) {
+	withRecipe(t, printedRecipe(t, "slack"), site{nodes: 1}, func(v *vendorSite) {
+		noisy := deadServer(100)
+		quiet := deadServer(101)
+		noisy.IsMonitorAlert = false
+		quiet.IsMonitorAlert = false
+		v.raiseStorm(10, ofARule)
+		v.pass(10 * time.Second)
+		ids := v.group.RaiseAll([]scomtest.Alert{noisy, quiet})
+		for range 9 {
+			v.pass(10 * time.Minute)
+			v.group.Repeat(ids[0])
+		}
+		v.pass(time.Minute)
+		if seen := v.seen(); strings.Contains(seen, "Again") {
+			v.t.Fatalf("got %s before the new fault", seen)
+		}
+		v.group.Repeat(ids[1])
+		v.pass(10 * time.Second)
+		text, _ := v.shown()
+		v.textHas(text, "Again: "+heartbeatName+" on 2 or more other objects")
+	})
+}
+
+func TestARulesNewFailureOvertakesWarnings(t *testing.T) {
+	atPagerDuty(t, recipe{"Filter": ""}.withoutSummaries(), site{nodes: 1}, func(v *vendorSite) {
+		id := v.group.Raise(diskFull)
+		v.pass(10 * time.Minute)
+		v.resolveAll()
+		v.raiseStorm(600, func(a *scomtest.Alert) { a.Severity = scomtest.Warning })
+		v.pass(5 * time.Second)
+		v.group.Repeat(id)
+		v.pass(5 * time.Second)
+		if !slices.ContainsFunc(v.pager.Incidents()[1:], func(i publishertest.Incident) bool { return strings.HasSuffix(i.Key, id) }) {
+			v.t.Errorf("it has not paged again among %d incidents", len(v.pager.Incidents()))
+		}
+	})
+}
