@@ -56,6 +56,8 @@
 // decision when no poll returns it is read again by id (reader_rereads.go). Events that wait for a
 // pager can be withdrawn (reader_withdraw.go).
 //
+// At pagers and chats, the package summary may then hold the alert back (reader_summaries.go).
+//
 // The entry also says whether the destination may have the alert. Its close is then sent whatever the
 // operator's Filter says (sender_attempts.go).
 //

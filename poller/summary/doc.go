@@ -7,7 +7,7 @@
 // the life of one summary.
 //
 // A summary is an ordinary alert, except that this package, and not SCOM, supplies its row (row.go).
-// So it is queued, retried, reminded and closed like any other.
+// So it is queued, retried, reminded and closed like any other. It pages only when a member would.
 //
 // Two rules cover a crash. A held alert is stored with the number of its summary, and joins it again
 // whenever SCOM returns the alert; if that was not stored yet, the alert is judged anew. And a stored

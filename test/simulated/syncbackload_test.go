@@ -37,8 +37,8 @@ func TestSyncBackOnALargeAccount(t *testing.T) {
 	ours, others := testmain.Size(500, 2000), testmain.Size(5000, 20_000)
 	var entries []string
 	for team := range teamCount {
-		entries = append(entries, fmt.Sprintf(`{"Name": "team%d", "Type": "pagerduty", "SummariseAfter": 0, "Url": "http://pagerduty:80", "Filter": "name == 'Team %[1]d'",
-			"RoutingKey": "plain:%s", "ApiKey": "plain:shared", "SyncBack": ["close", "acknowledge", "ticket"]}`, team, routingKeyOf(team)))
+		entries = append(entries, fmt.Sprintf(`{"Name": "team%d", "Type": "pagerduty", "Url": "http://pagerduty:80", "Filter": "name == 'Team %[1]d'",
+			"SummariseAfter": 0, "RoutingKey": "plain:%s", "ApiKey": "plain:shared", "SyncBack": ["close", "acknowledge", "ticket"]}`, team, routingKeyOf(team)))
 	}
 	s := site{nodes: 3, lams: noLAM, node: rig.DefaultTiming, scom: scomtest.Options{NoVersionLog: true}}
 	s.settings = quick + `"Destinations": [` + strings.Join(entries, ",") + "],"
