@@ -85,10 +85,13 @@ func (g *Guard) AllowRetry(owner string, unlocked bool) {
 	g.mu.Unlock()
 
 	for _, l := range logons {
+		// A reset wakes the paused client. A permit after it could arrive behind that client's next
+		// rejection, and allow a second logon.
 		if unlocked {
 			l.resetCount(l.tally.reset)
+		} else {
+			l.Permit()
 		}
-		l.Permit()
 	}
 }
 

@@ -125,3 +125,29 @@ func TestWhatResetsTheCount(t *testing.T) {
 		})
 	}
 }
+
+// slowStore keeps one account's rejection, and calls whileDeleting as a cluster commits the deletion.
+type slowStore struct {
+	rejection     lockout.Rejection
+	whileDeleting func()
+}
+
+func (s *slowStore) Load(lockout.Account) lockout.Rejection { return s.rejection }
+
+func (s *slowStore) Save(_ context.Context, _ lockout.Account, r lockout.Rejection) { s.rejection = r }
+
+func (s *slowStore) Delete(context.Context, lockout.Account) {
+	s.rejection = lockout.Rejection{}
+	s.whileDeleting()
+}
+
+func TestAnUnlockAllowsOnlyOneLogon(t *testing.T) {
+	var guard lockout.Guard
+	logon := guard.Logon("svc", "outdated", "pager", "proxy")
+	guard.Share(&slowStore{whileDeleting: func() { logon.Reject("wrong password", nil) }})
+	logon.Reject("wrong password", nil)
+	guard.AllowRetry("pager", true)
+	if logon.Pause() == nil {
+		t.Error("a second logon is allowed after the rejection of the first")
+	}
+}
