@@ -27,6 +27,8 @@ func eachFlag(t *testing.T) map[string]Flags {
 			*field = alert.ID{7}
 		case *[]string:
 			*field = []string{"a"}
+		case *[]Summary:
+			continue // see TestSummariesAreEditedButNotMerged
 		case *Faults:
 			for k := range reflect.TypeFor[Faults]().NumField() {
 				*field = Faults{}
@@ -68,6 +70,15 @@ func TestAnEditChangesOnlyItsOwnFlag(t *testing.T) {
 				t.Errorf("%s cleared beside %s: got %+v, want %+v", name, otherName, f, other)
 			}
 		}
+	}
+}
+
+func TestSummariesAreEditedButNotMerged(t *testing.T) {
+	ours := Flags{Vanished: 3}
+	ours.Apply(Flags{}.Edit(func(f *Flags) { f.Summaries = []Summary{{Number: 7}} }))
+	want := Flags{Vanished: 3, Summaries: []Summary{{Number: 7}}}
+	if got := ours.Merge(Flags{Summaries: []Summary{{Number: 8}}}); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 

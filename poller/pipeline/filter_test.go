@@ -51,7 +51,7 @@ func TestTheFilterIsCountedByAlertAndNotByRow(t *testing.T) {
 
 func TestTheFiltersMemoryForgetsWhatSCOMShowsNoLonger(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		p := New(Defaults(), Deps{Ledger: newState().ledger()})
+		p := New(Defaults(), Deps{Ledger: newState().ledger(), Encoder: &fakeEncoder{}})
 		watches := &newTerm(p).reader.watched
 		filter := func(w *watch) {
 			w.seenAt = alert.MillisOf(time.Now())

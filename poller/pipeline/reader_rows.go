@@ -57,8 +57,8 @@ func (r *reader) handleRow(ctx context.Context, row *row) error {
 	}
 
 	r.gatherInputs(row)
-	if row.ID.IsSummary() {
-		r.decideSummary(row, r.summaries.Find(row.ID))
+	if s := r.summaries.Find(row.ID); s != nil {
+		r.decideSummary(row, s)
 		return r.applyDecision(ctx, row)
 	}
 	mayBeHeld := r.summaries.Concerns(&row.known.Baseline)

@@ -63,6 +63,9 @@ func (t *Tracker) Stored() (stored []ledger.Summary) {
 
 // Find returns the summary with this ID, or nil.
 func (t *Tracker) Find(id alert.ID) *Summary {
+	if !id.IsSummary() { // this is called for each row
+		return nil
+	}
 	found, _ := lists.Find(t.summaries, func(s *Summary) bool { return s.ID() == id })
 	return found
 }
