@@ -27,7 +27,7 @@ func pagesAfterMutes(b *testing.B, o rig.TestbedOptions) {
 		killBefore  = 200 * time.Millisecond
 	)
 	pager := rig.NewPager(b)
-	o.ClusterSettings = `"Failback": "manual", "Destinations": [` + pager.Entry + "],"
+	o.ClusterSettings = `"Failback": "manual", "Destinations": [` + pager.EntryWithoutSummaries() + "],"
 	p := rig.NewTestbed(b, o)
 	defer p.Close()
 	leader := p.StartWithFlow()

@@ -82,7 +82,8 @@ func pageAfterAStorm(b *testing.B, calm func(g *scomtest.Group, id string)) (too
 // as one from before the start. The pager would skip that, or get its resolve as a precaution.
 func pagingNode(b *testing.B) (*rig.Testbed, *rig.Pager) {
 	pager := rig.NewPager(b)
-	p := rig.NewTestbed(b, rig.TestbedOptions{NodeSettings: rig.DefaultTiming, ClusterSettings: `"Destinations": [` + pager.Entry + "],"})
+	entry := pager.EntryWithoutSummaries()
+	p := rig.NewTestbed(b, rig.TestbedOptions{NodeSettings: rig.DefaultTiming, ClusterSettings: `"Destinations": [` + entry + "],"})
 	p.Procs[0].Start()
 	awaitPagerPolls(b, p)
 	return p, pager

@@ -64,8 +64,8 @@ func remindingNode(b *testing.B, monitors int) (*rig.Testbed, *rig.Pager) {
 		w.WriteHeader(http.StatusAccepted)
 	}))
 	defer unlimited.Close()
-	first := fmt.Sprintf(`{"Name": "pagerduty", "Type": "pagerduty", "Url": %q, "RoutingKey": "plain:%032d", "FirstStart": "open", "MaxRequestsPerMinute": 0}`,
-		unlimited.URL, 0)
+	first := fmt.Sprintf(`{"Name": "pagerduty", "Type": "pagerduty", "Url": %q, "RoutingKey": "plain:%032d",
+		"FirstStart": "open", "MaxRequestsPerMinute": 0, "SummariseAfter": 0}`, unlimited.URL, 0)
 	p := rig.NewTestbed(b, rig.TestbedOptions{NodeSettings: rig.DefaultTiming, ClusterSettings: `"Destinations": [` + first + "],"})
 	old := rig.NewAlert("a lasting fault")
 	old.IsMonitorAlert = true
@@ -78,7 +78,7 @@ func remindingNode(b *testing.B, monitors int) (*rig.Testbed, *rig.Pager) {
 
 	pager := rig.NewPager(b)
 	file := filepath.Join(node.Dir, settings.ClusterFileName)
-	p.EditFile(file, first, pager.Entry)
+	p.EditFile(file, first, pager.EntryWithoutSummaries())
 	if _, err := client.New(node.URL, "").ApplySettings(b.Context(), p.ReadFile(file), 1, 0); err != nil {
 		b.Fatal(err)
 	}

@@ -48,7 +48,7 @@ func TestEachAlertOfAStormGetsOneReminderInAnInterval(t *testing.T) {
 }
 
 func TestTooManyRemindersStretchTheIntervalAndLeaveNobodyOut(t *testing.T) {
-	r := reminding(t, "pagerduty", 1)
+	r := reminding(t, "pagerduty", 1).withoutSummaries()
 	r["MaxRequestsPerMinute"] = 24 // so a round of 36 takes over three minutes
 	withRecipe(t, r, site{}, func(v *vendorSite) {
 		rule := v.incident(diskFull)
@@ -71,7 +71,7 @@ func TestTooManyRemindersStretchTheIntervalAndLeaveNobodyOut(t *testing.T) {
 }
 
 func TestRemindersOfRulesThatFillTheQueueLeaveNoMonitorOut(t *testing.T) {
-	r := reminding(t, "pagerduty", 1)
+	r := reminding(t, "pagerduty", 1).withoutSummaries()
 	r["MaxRequestsPerMinute"] = 24
 	withRecipe(t, r, site{}, func(v *vendorSite) {
 		rules := v.group.RaiseAll(slices.Repeat([]scomtest.Alert{diskFull}, 40))
