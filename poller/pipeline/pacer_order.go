@@ -29,7 +29,7 @@ type rank struct {
 	lastTurn *int // shared by all events with the same alert name
 	severity alert.Severity
 	released bool // a mute has withheld the alert
-	// isRoutine marks an event that tells the destination nothing new: a resend, a monitor's reminder,
+	// isRoutine marks an event that tells the destination nothing new: a resend, an alert's reminder,
 	// a minor update, or the end of an alert that a pager is not known to have.
 	isRoutine bool
 	// silences marks a pager's resolve or acknowledge. Elsewhere, an end is ranked like its alert.
@@ -81,8 +81,9 @@ func (c *pacer) rankOf(e *alert.Event) rank {
 func (c *pacer) isRoutine(e *alert.Event) bool {
 	last := c.pipeline.known(e.ID).Last
 	isResend := last.NeedsResend() && last.LastModified == e.LastModified
-	// The reminder of a rule's alert reports a new failure, and that of a summary may report new alerts.
-	isNewFault := e.Reminder && (e.Repeat.IsCounted || e.ID.IsSummary())
+	// A summary's reminder may report new alerts. That of a rule reports a new failure too, but rules that
+	// keep failing would then starve the reminders of monitors.
+	isNewFault := e.Reminder && e.ID.IsSummary()
 	return !isNewFault && (isResend || e.Minor || e.Reminder)
 }
 
