@@ -7,6 +7,7 @@ import (
 	"io"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -33,10 +34,7 @@ again.`,
 		newConfigEditCommand(),
 		newConfigReloadCommand(),
 		newConfigShowCommand(),
-		readCommand(&cobra.Command{
-			Use:   "diff FILE",
-			Short: "show what FILE would change, key by key, and the effects",
-		}, diffConfig),
+		newConfigDiffCommand(),
 		newConfigApplyCommand(),
 		newConfigRollbackCommand(),
 		newConfigImportCommand(),
@@ -89,6 +87,16 @@ func newConfigShowCommand() *cobra.Command {
 		}
 		return showConfig(t, n, *version, *out)
 	})
+}
+
+func newConfigDiffCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "diff FILE",
+		Short: "show what FILE would change, key by key, and the effects",
+	}
+	exitCode := cmd.Flags().Bool("exit-code", false,
+		"exit with 3 if a key differs; comments, layout and secrets in plain text do not count")
+	return readCommand(cmd, func(t terminal, n *nodeClient, file string) error { return diffConfig(t, n, file, *exitCode) })
 }
 
 func newConfigApplyCommand() *cobra.Command {
@@ -229,7 +237,7 @@ func showVersions(t terminal, n *nodeClient) error {
 	return w.Flush()
 }
 
-func diffConfig(t terminal, n *nodeClient, file string) error {
+func diffConfig(t terminal, n *nodeClient, file string, exitCode bool) error {
 	p, err := newChangeFromFile(n, file)
 	if err != nil {
 		return err
@@ -247,15 +255,25 @@ func diffConfig(t terminal, n *nodeClient, file string) error {
 
 	defer p.printWarnings(t)
 	if n.json {
-		return printJSON(t, struct {
+		err = printJSON(t, struct {
 			Version uint64 `json:"version"`
 			settings.Difference
 		}{p.current.Version, p.diff})
+	} else {
+		p.printDiff(t)
+		_, _ = p.previewDelivery(t) // only the start of a node gets an error
 	}
-	p.printDiff(t)
-	_, _ = p.previewDelivery(t) // only the start of a node gets an error
-	return nil
+
+	// No node reveals a secret in plain text, so a file that has one would always seem to differ.
+	differs := slices.ContainsFunc(p.diff.Changes, func(c settings.Change) bool { return !c.Hidden })
+	if err == nil && exitCode && differs {
+		return errSettingsDiffer
+	}
+	return err
 }
+
+// errSettingsDiffer makes the process exit with exitDiffers, after the difference was printed.
+var errSettingsDiffer = errors.New("the settings differ")
 
 func applyConfig(t terminal, n *nodeClient, file string, force bool) error {
 	p, err := newChangeFromFile(n, file)

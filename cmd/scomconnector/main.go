@@ -44,6 +44,7 @@ const (
 	// exitNothingSent means that simulate has found a destination that would miss everything, or
 	// all of the old connector's alerts, or that destination test got no test event accepted.
 	exitNothingSent = 3
+	exitDiffers     = 3 // config diff --exit-code has found a difference
 )
 
 // terminal holds a command's standard streams. Tests replace them.
@@ -125,6 +126,8 @@ func reportError(t terminal, cmd *cobra.Command, err error) int {
 		return exitFail
 	case errors.Is(err, errNothingSent):
 		return exitNothingSent
+	case errors.Is(err, errSettingsDiffer):
+		return exitDiffers
 	case errors.As(err, &usage):
 		fmt.Fprintf(t.err, "error: %s\nhint: %s\n", v1.Harmless(usage.err.Error()), usageHint(cmd))
 		return exitUsage

@@ -194,23 +194,13 @@ func lineFinder(text []byte, table []key) func(key string) int {
 }
 
 func (c *Checker) checkCluster(cfg *Cluster) {
-	c.AddNote("%s: %s, %s", ClusterFileName,
-		human.Count(len(cfg.ScomServers), "SCOM server", "SCOM servers"), human.Count(len(cfg.AllDestinations()),
-			"destination", "destinations"))
-	if !cfg.HasDestination() && len(cfg.ScomServers) > 0 { // a file that is not JSON has neither
-		c.Warn("Destinations", NoDestinationWarning)
-	}
-	c.warnOfNoAlarms(cfg)
-
+	c.checkClusterText(cfg)
 	for _, ref := range cfg.SecretRefs() {
 		c.checkSecretInUse(cfg, ref)
 	}
 
 	for _, scom := range cfg.ScomServers {
 		path := fmt.Sprintf("ScomServers[%d]", scom.index)
-		if scom.UserId == Placeholder {
-			c.AddFault(path+".UserId", "still says %s: name the account that reads alerts", Placeholder)
-		}
 		c.checkCertFile(path+".CaFile", scom.CaFile)
 		c.checkKerberosFiles(path, scom)
 	}

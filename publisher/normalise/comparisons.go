@@ -191,13 +191,18 @@ func (c *comparisonRewriter) findValue(n ast.Node, field string) (index int, isC
 		return -1, false
 	}
 
-	index = slices.IndexFunc(enumValues[field], func(v enumValue) bool {
-		return slices.ContainsFunc(v, func(name string) bool { return strings.EqualFold(name, written) })
-	})
+	index = indexOfEnumValue(field, written)
 	if index < 0 {
 		c.reportNeverTrue("%s is never %s (accepted: %s)", field, n, formatValues(enumValues[field]))
 	}
 	return index, true
+}
+
+// indexOfEnumValue returns the index of a value in enumValues, ignoring letter case, or else -1.
+func indexOfEnumValue(field, written string) int {
+	return slices.IndexFunc(enumValues[field], func(v enumValue) bool {
+		return slices.ContainsFunc(v, func(name string) bool { return strings.EqualFold(name, written) })
+	})
 }
 
 // formatValues lists the values for an error message. It adds the first synonym of a value, unless
