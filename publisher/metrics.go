@@ -5,6 +5,8 @@ import (
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"scomconnector/poller/alert"
 )
 
 // Metrics counts the requests to destinations. One value serves all destinations of the process,
@@ -13,6 +15,7 @@ type Metrics struct {
 	requests *prometheus.CounterVec
 	seconds  *prometheus.HistogramVec
 	bytes    *prometheus.CounterVec
+	opened   *prometheus.CounterVec
 
 	mu           sync.Mutex // guards destinations, and which series exist
 	destinations []string
@@ -34,8 +37,12 @@ func NewMetrics(reg prometheus.Registerer, destinations ...string) *Metrics {
 			Name: "scomconnector_publish_bytes_total",
 			Help: "Bytes of request bodies that were accepted.",
 		}, []string{"destination"}),
+		opened: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "scomconnector_alerts_opened_total",
+			Help: "Alerts that a destination has accepted for the first time, by their severity in SCOM at that time.",
+		}, []string{"destination", "severity"}),
 	}
-	reg.MustRegister(m.requests, m.seconds, m.bytes)
+	reg.MustRegister(m.requests, m.seconds, m.bytes, m.opened)
 	m.SetDestinations(destinations)
 	return m
 }
@@ -50,6 +57,7 @@ func (m *Metrics) SetDestinations(names []string) {
 			m.requests.DeletePartialMatch(prometheus.Labels{"destination": name})
 			m.seconds.DeleteLabelValues(name)
 			m.bytes.DeleteLabelValues(name)
+			m.opened.DeletePartialMatch(prometheus.Labels{"destination": name})
 		}
 	}
 	for _, name := range names {
@@ -65,6 +73,18 @@ func (m *Metrics) declare(destination string) {
 	}
 	m.seconds.WithLabelValues(destination)
 	m.bytes.WithLabelValues(destination)
+	for severity := range alert.Error + 1 {
+		m.opened.WithLabelValues(destination, severity.String())
+	}
+}
+
+// CountOpened counts an alert that the destination has accepted for the first time.
+func (m *Metrics) CountOpened(destination string, severity alert.Severity) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if slices.Contains(m.destinations, destination) { // do not recreate the series of a removed destination
+		m.opened.WithLabelValues(destination, severity.String()).Inc()
+	}
 }
 
 func (m *Metrics) observe(destination string, out result, size int) {

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"scomconnector/poller/alert"
 )
 
 // Metrics holds the Prometheus metrics of all pipelines of a process.
@@ -16,6 +18,10 @@ type Metrics struct {
 	clockOffset  prometheus.Gauge
 
 	reminders prometheus.Counter
+
+	// CountOpened counts an alert that a destination has accepted for the first time. The series belong
+	// to the owner of the other metrics by destination. It may be nil, and must be set before Run.
+	CountOpened func(destination string, severity alert.Severity)
 }
 
 // All values that the labels can have.

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -21,6 +22,18 @@ func (s *sender) onChangeAccepted(e *alert.Event, endpoint, receipt string, scom
 		s.pipeline.metrics.deliveryLag.Observe(delaySince(scomNow, max(e.LastModified, e.DueAt)).Seconds())
 	}
 	s.selfEvents.CountIfLate(e.Version)
+	if count := s.pipeline.metrics.CountOpened; count != nil && s.opensAlert(e) {
+		count(strings.TrimPrefix(s.pipeline.cfg.Name, StreamAlerts+"/"), e.Facts.Severity)
+	}
+}
+
+// opensAlert reports whether an accepted event is the first that the destination has of an open alert.
+// A lost response clears NewToDestination, so the delivered map decides about the other events.
+func (s *sender) opensAlert(e *alert.Event) bool {
+	if e.IsLogEntry || e.IsUpdate || s.pipeline.policy.IsEndState(e.State) {
+		return false
+	}
+	return e.NewToDestination || !s.pipeline.ledger.Entry(e.ID).Last.IsConfirmed()
 }
 
 // onUnneeded adds an event that the destination does not need to the next commit and the record. If

@@ -67,7 +67,7 @@ func expressions(t *testing.T) map[string][]string {
 	if err := json.Unmarshal(b, &d); err != nil {
 		t.Fatalf("%s: %v", dashboardFile, err)
 	}
-	fill := strings.NewReplacer("$job", "scomconnector", "$instance", ".*", "$__rate_interval", "10s")
+	fill := strings.NewReplacer("$job", "scomconnector", "$instance", ".*", "$__rate_interval", "10s", "$__range", "1m")
 	all := map[string][]string{}
 	for _, a := range d.Annotations.List {
 		all[a.Name] = append(all[a.Name], fill.Replace(a.Expr))

@@ -67,6 +67,7 @@ var ConfiguredSeries = map[string]Labels{
 	"publish_total":            {"destination": destinations, "outcome": nil},
 	"publish_duration_seconds": {"destination": destinations},
 	"publish_bytes_total":      {"destination": destinations},
+	"alerts_opened_total":      {"destination": destinations, "severity": {"Unknown", "Information", "Warning", "Error"}},
 	"cursor_timestamp_seconds": {"pipeline": pipelines},
 }
 
