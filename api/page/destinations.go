@@ -48,7 +48,7 @@ type destinationView struct {
 // Selection returns the settings that select what a pipeline sends. A destination's own value
 // overrides the shared value, and empty values are left out.
 func (v destinationsView) Selection(p v1.Pipeline) (selection []Setting) {
-	keys := []string{"Filter", "GlobalFilter", "Groups", "Computers"}
+	keys := []string{"Filter", "GlobalFilter", "Groups", "Computers", "Unless"}
 	if p.OfEvents() {
 		keys = []string{"EventFilter", "Groups", "Computers"}
 	}

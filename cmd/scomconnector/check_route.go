@@ -64,14 +64,20 @@ func (c *routeCheck) run(report *settings.Report, file string) ([]string, error)
 		return nil, err
 	}
 
+	sample := &c.sample.Alert
+	for _, group := range cfg.AllGroups() {
+		if containsFold(c.groups, group) {
+			sample.Groups = sample.Groups.With(group)
+		}
+	}
+
 	selecting := []string{}
 	for _, d := range cfg.AlertPipelines() {
 		selection, err := normalise.Compile(delivery.EventConfig(&settings.Node{}, cfg, c.managementGroup(cfg), d, 0))
 		if err != nil {
 			return nil, err
 		}
-		isInGroups := len(d.Groups) == 0 || slices.ContainsFunc(c.groups, func(g string) bool { return containsFold(d.Groups, g) })
-		if cfg.IsActiveAlertPolling && isInGroups && selection.Wants(&c.sample.Alert) {
+		if cfg.IsActiveAlertPolling && sample.Groups.IsSelectedBy(d.Groups) && selection.Wants(sample) {
 			selecting = append(selecting, d.Name)
 		}
 		if err := selection.LastError(); err != nil {

@@ -36,7 +36,7 @@ type settingsChange struct {
 
 	testsServers   bool // the leader tests new addresses and secrets first
 	generated      bool // destination add or remove wrote the text, so line numbers would not help the user
-	onlyRemoves    bool // destination remove wrote the text, so there is nothing to simulate
+	onlyRemoves    bool // destination remove wrote the text, so only the effects on other destinations are shown
 	keptSecrets    bool // a rollback has kept current secrets that differ from the old version's
 	shortened      bool // the text was exported without the operator token, so it lacks comments and sealed values
 	outputIsLogged bool // the output goes to a log, so it must not include alerts' descriptions

@@ -36,16 +36,15 @@ func changesKey(diff settings.Difference, prefixes []string) bool {
 // and returns false if the simulation is skipped or fails. The error is daemon.ErrAwaitsSCOM, for a
 // node that has just started.
 func (p *settingsChange) previewDelivery(t terminal) (starvesDestination bool, err error) {
-	if p.onlyRemoves {
-		return false, nil
-	}
-
 	// Masking does not hide the addresses.
 	inUse, _ := settings.ParseCluster("", []byte(p.current.Text), settings.Options{})
 	next, _ := settings.ParseCluster("", settings.Masked(p.text), settings.Options{})
 	origins := inUse.OriginsOf(next)
 	sameReceivers := len(origins.Moves(next)) == 0 && len(origins.Notes(inUse, next)) == 0
 	affectsDelivery := p.changesKey(simulatedKeyPrefixes) || p.generated || !sameReceivers
+	if p.onlyRemoves {
+		affectsDelivery = slices.ContainsFunc(inUse.AlertPipelines(), settings.Destination.IsCatchAll)
+	}
 	if !affectsDelivery || p.current.Version == 0 {
 		return false, nil
 	}
@@ -58,6 +57,12 @@ func (p *settingsChange) previewDelivery(t terminal) (starvesDestination bool, e
 		if !p.node.json {
 			printNewWindows(t.out, inUse.MuteWindows, next.MuteWindows, nil)
 			fmt.Fprintln(t.out, "No preview:", v1.OneLine(err.Error()))
+		}
+		return false, nil
+	}
+	if p.onlyRemoves {
+		if !p.node.json {
+			printEffects(t, result)
 		}
 		return false, nil
 	}

@@ -17,6 +17,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/tools/doctor"
 	"scomconnector/poller/kit/human"
+	"scomconnector/publisher/normalise"
 )
 
 func newDestinationAddCommand() *cobra.Command {
@@ -98,7 +99,9 @@ func (a *destinationAdder) run(t terminal, n *nodeClient, typ string, force bool
 	if err := a.promptForMissingKeys(t, n, typ); err != nil {
 		return err
 	}
-	a.offerToDisableAlarms(t, n, name)
+	if !a.offerCatchAll(t, n, name) { // an outage of SCOM belongs to no team
+		a.offerToDisableAlarms(t, n, name)
+	}
 
 	change := &settingsChange{
 		node:         n,
@@ -306,6 +309,22 @@ func (a *destinationAdder) readAndSealSecret(t terminal, n *nodeClient, key stri
 	sealed, err := settings.SealForSecretSet(secret, a.recipients...)
 	a.entry.SetSecret(key, secret, sealed)
 	return err
+}
+
+// offerCatchAll offers to give a new pager only the alerts that the other pagers do not select, and
+// reports whether the user has accepted.
+func (a *destinationAdder) offerCatchAll(t terminal, n *nodeClient, name string) bool {
+	teams := a.entry.PossibleTeams()
+	if len(teams) == 0 {
+		return false
+	}
+	question := fmt.Sprintf("Make %s the catch-all, which gets only the alerts that are not for %s?",
+		v1.OneLine(name), v1.OneLine(human.List(teams, "or")))
+	if !n.offerStep(t, question, false) {
+		return false
+	}
+	a.entry.Set(normalise.UnlessKey, strings.Join(teams, ","))
+	return true
 }
 
 // offerToDisableAlarms offers to turn off the connector's own alarms for a new pager, if an earlier

@@ -196,6 +196,9 @@ func printDestinations(
 			}
 			fmt.Fprintln(t.out, ".")
 		}
+		if d.LeftToTeams > 0 {
+			fmt.Fprintf(t.out, "Unless leaves %d of the %d %s to other destinations.\n", d.LeftToTeams, total, noun)
+		}
 		if d.HoldSeconds > 0 {
 			fmt.Fprintf(t.out, "HoldSeconds %g would have suppressed %d of the %d %s: SCOM had closed them by then.\n",
 				d.HoldSeconds, d.Spared, d.SentThen, noun)

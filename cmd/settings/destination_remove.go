@@ -7,10 +7,13 @@ import (
 	"slices"
 
 	"github.com/tailscale/hujson"
+
+	"scomconnector/publisher/normalise"
 )
 
 // RemoveDestination returns the settings without the destination of exactly this name: without its
-// entry, its LAMs, and the windows that mute only this destination. The text may be masked.
+// entry, its LAMs, the windows that mute only this destination, and its name in any Unless. The text
+// may be masked.
 //
 // Comments within a removed entry are removed too. If the entry begins its line, a comment after it
 // on its last line is also removed. Comments before the entry stay, even on its first line or
@@ -22,6 +25,13 @@ func RemoveDestination(text []byte, name string) ([]byte, error) {
 	}
 
 	lists := objectMembers(&root)
+	c, _ := ParseCluster("", text, Options{}) // masks do not hide the names
+	removed, _ := c.pipeline(Destination{Name: name}.Pipeline())
+	for _, entry := range arrayElements(lists["Destinations"]) {
+		removeEntries(objectMembers(entry)[normalise.UnlessKey], func(team *hujson.Value) bool {
+			return removed.hasOrHadName(textOf(team))
+		})
+	}
 	removeEntries(lists["Destinations"], func(entry *hujson.Value) bool { return nameIn(entry, "Name") == name })
 	removeEntries(lists["MoogServers"], func(entry *hujson.Value) bool {
 		return cmp.Or(nameIn(entry, "Destination"), defaultDestination) == name
@@ -32,8 +42,10 @@ func RemoveDestination(text []byte, name string) ([]byte, error) {
 }
 
 // nameIn returns the text of an entry's key, or "" if the key has none.
-func nameIn(entry *hujson.Value, key string) string {
-	value := objectMembers(entry)[key]
+func nameIn(entry *hujson.Value, key string) string { return textOf(objectMembers(entry)[key]) }
+
+// textOf returns a value's text, or "" if the value is no text.
+func textOf(value *hujson.Value) string {
 	if kindOf(value) != '"' {
 		return ""
 	}

@@ -58,6 +58,7 @@ func (c *Cluster) checkEntries(r *reader) {
 	}
 
 	c.checkPreviousNames(r)
+	c.checkUnless(r)
 	if n := len(c.Pipelines()); n > maxPipelines && c.IsActiveEventPolling {
 		r.addFault("IsActiveEventPolling", "",
 			"needs %d cursors for alerts and events, but a cluster keeps at most %d: remove events from some Streams",

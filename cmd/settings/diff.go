@@ -196,7 +196,7 @@ func consequences(old, text []byte) []string {
 	var notes []string
 	hadDestinations := len(before.AllDestinations()) > 0
 	if hadDestinations {
-		notes = append(eventNotes(before, after), unaffectedNotes(before, after)...)
+		notes = slices.Concat(eventNotes(before, after), unaffectedNotes(before, after), unnamedTeamNotes(before, after))
 	}
 	switch {
 	case before.ManagementGroup == after.ManagementGroup || !hadDestinations:

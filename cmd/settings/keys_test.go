@@ -83,6 +83,7 @@ func TestEveryKeyOfTheClusterFileHasItsRange(t *testing.T) {
 		"Destinations[].EventFilter: " + upTo + "4096 bytes", `Destinations[].EventMapping: an object of at most 64 texts, such as {"class": "category"}`,
 		"EventStart: a time such as 2026-01-02T03:04:05Z", "EventFilter: " + upTo + "4096 bytes", `EventMapping: an object of at most 64 texts, such as {"class": "category"}`,
 		`Destinations[].Groups: a list of at most 20 texts: ["...", "..."]`,
+		`Destinations[].Unless: a list of at most 56 texts: ["...", "..."]`,
 		`Destinations[].Computers: a list of at most 1000 texts: ["...", "..."]`, "Destinations[].Streams: a list of alerts, events",
 		"Destinations[].SendOwnChanges: true, false", "Destinations[].Changes: all, state, open-close", "Destinations[].FirstStart: open, now",
 		"Destinations[].SendRepeatCounts: true, false", "Destinations[].MaxRequestsPerMinute: 0 to 60000",

@@ -35,6 +35,7 @@ func (c *Cluster) Pipelines() []Destination {
 			d.Filter = d.eventFilter
 			d.Mapping = d.eventMapping
 			d.GlobalFilter = ""
+			d.Unless = nil
 			out = append(out, d)
 		}
 	}
@@ -194,8 +195,10 @@ func eventNotes(oldCfg, newCfg *Cluster) []string {
 }
 
 // AllGroups returns the sorted entries of all destinations' Groups, without duplicates.
-func (c *Cluster) AllGroups() (names []string) {
-	for _, d := range c.Pipelines() {
+func (c *Cluster) AllGroups() []string { return groupsOf(c.Pipelines()) }
+
+func groupsOf(destinations []Destination) (names []string) {
+	for _, d := range destinations {
 		names = append(names, d.Groups...)
 	}
 	slices.Sort(names)

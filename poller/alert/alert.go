@@ -66,6 +66,9 @@ type Alert struct {
 	Computer string `json:"-"`
 	// NoComputerList is set if Host is uncertain, and no list of computers is available.
 	NoComputerList bool `json:"-"`
+	// Groups are the SCOM groups that have the alert. They are looked up only for a catch-all and for
+	// a preview.
+	Groups GroupSet `json:"-"`
 }
 
 // WithoutDerivedFields returns a copy without the fields that the connector adds to SCOM's row, so
@@ -78,6 +81,7 @@ func (a *Alert) WithoutDerivedFields() Alert {
 	row.HostRule = ""
 	row.Computer = ""
 	row.NoComputerList = false
+	row.Groups = ""
 	return row
 }
 

@@ -83,6 +83,8 @@ type HostStatus struct {
 	// WatchersFault says why the alerts about dead servers in the destination's SCOM groups are
 	// missing from the response.
 	WatchersFault string
+	// TeamGroupFault says why a catch-all cannot read a SCOM group of one of its teams.
+	TeamGroupFault string
 }
 
 // Fault is the classified error of a request to SCOM whose response was not read completely.

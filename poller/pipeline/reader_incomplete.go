@@ -49,7 +49,7 @@ func (r *reader) awaitsGroups(missing string) (waits bool) {
 // Filter. That alert then pages like a new one.
 func (r *reader) onHostStatus(status alert.HostStatus) {
 	if !r.pipeline.cfg.UsesHost {
-		status = alert.HostStatus{WatchersFault: status.WatchersFault}
+		status = alert.HostStatus{WatchersFault: status.WatchersFault, TeamGroupFault: status.TeamGroupFault}
 	}
 	hostsChanged := r.hostStatus != nil && r.hostStatus.Revision != status.Revision
 	waitIsOver := status.ListFault == "" || time.Since(r.start.startedAt) >= computerListTimeout

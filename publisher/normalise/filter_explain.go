@@ -60,8 +60,11 @@ const ConditionComputers = "Computers"
 var globalMarker = FieldValue{Field: "setting", Value: GlobalFilterKey}
 
 // WhyFiltered returns the reasons why an alert is not selected: Computers, and the first few false
-// conditions of Filter and GlobalFilter.
+// conditions of Filter and GlobalFilter. Unless is a reason only if there is no other.
 func (n *Normaliser) WhyFiltered(a *alert.Alert) []FailedCondition {
+	if team := n.TeamOf(a); team != "" {
+		return []FailedCondition{{Condition: UnlessKey, Values: []FieldValue{{Field: "destination", Value: team}}}}
+	}
 	var failed []FailedCondition
 	if n.computers != nil && !matchesAnyComputer(n.computers, a) {
 		failed = append(failed, FailedCondition{Condition: ConditionComputers})

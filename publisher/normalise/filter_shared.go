@@ -45,6 +45,9 @@ func (r *SharedResults) Share(n *Normaliser) {
 		}
 		s.sharedSlot = r.slots[key]
 	}
+	for _, team := range n.teams {
+		r.Share(team.selection)
+	}
 	n.shared = r
 	r.used = 0 // the forms have too few results
 }

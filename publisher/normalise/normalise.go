@@ -40,6 +40,7 @@ type Config struct {
 	// Computers lists the hosts whose alerts are selected, with * for any part of a name. Empty
 	// selects all hosts.
 	Computers []string
+	Unless    []Team // an alert that one of these selects is not selected
 	Shape     *Shape // nil means MoogsoftShape
 	Closes    CloseConfig
 	// EndsAtResolved means that the event of a Resolved alert ends the alert, like a close.
@@ -77,6 +78,9 @@ type Normaliser struct {
 	keys            keySpec
 	computers       []Computer
 	shared          *SharedResults // nil outside a preview
+
+	teams         []compiledTeam
+	wasSentToTeam func(team string, a *alert.Alert) bool // nil if each alert counts as new
 
 	readsTitle, readsLink bool // the mapping may read event.title, event.link
 
@@ -129,7 +133,7 @@ func Compile(cfg Config) (*Normaliser, error) {
 	}
 	n.mapping, mappingFaults = n.language.compileMapping(cfg.Mapping, cfg.Shape)
 	n.computers, computerFaults = compileComputers(cfg.Computers)
-	faults = slices.Concat(faults, mappingFaults, workflowKeyFaults(cfg.Shape, cfg.Closes, n.mapping), computerFaults)
+	faults = slices.Concat(faults, mappingFaults, workflowKeyFaults(cfg.Shape, cfg.Closes, n.mapping), computerFaults, n.compileTeams())
 	if len(faults) > 0 {
 		return nil, errors.Join(faults...)
 	}
@@ -168,7 +172,7 @@ func FaultsOf(err error) []*Fault {
 	return faults
 }
 
-// Wants reports whether the alert passes Filter and GlobalFilter, and its host is one of Computers.
+// Wants reports whether the alert passes Filter, GlobalFilter, Computers and Unless.
 // An alert passes a filter that fails at run time, because a mistake in an expression must not lose
 // alerts. It also passes a filter that may select it once its Workflow has been looked up.
 func (n *Normaliser) Wants(a *alert.Alert) bool { return n.evaluate(a)&mayBeTrue != 0 }
@@ -178,6 +182,18 @@ func (n *Normaliser) Wants(a *alert.Alert) bool { return n.evaluate(a)&mayBeTrue
 func (n *Normaliser) SurelyWants(a *alert.Alert) bool { return n.evaluate(a) == mayBeTrue }
 
 func (n *Normaliser) evaluate(a *alert.Alert) truthSet {
+	own := n.evaluateOwnSelection(a)
+	if own == mayBeFalse || len(n.teams) == 0 {
+		return own
+	}
+	isLeft, _ := n.evaluateTeams(a)
+	if isLeft == mayBeFalse {
+		return mayBeFalse
+	}
+	return own | isLeft
+}
+
+func (n *Normaliser) evaluateOwnSelection(a *alert.Alert) truthSet {
 	if n.computers != nil && !matchesAnyComputer(n.computers, a) {
 		return mayBeFalse
 	}

@@ -82,10 +82,12 @@ func TestDestinationAddGuidesAPersonAtATerminal(t *testing.T) {
 	add("pagerduty --address "+pager, `not 32 letters.*\+ .*!inMaintenance.*is in use`,
 		"Shall SCOM follow", "", askKey, "short", askKey, key, "Page only", "what?", "Page only", "", apply, "y")
 	add("pagerduty --name all --filter= --address "+pager, `Filter"?: ?"".*is in use`,
-		"Shall SCOM follow", "n", askKey, key, "Turn those alarms off for all?", "", apply, "y")
+		"Shall SCOM follow", "n", askKey, key, "Make all the catch-all", "", "Turn those alarms off for all?", "", apply, "y")
 	add("pagerduty --name team --filter= --address "+pager, `Destination pagerduty already gets.*Alarms"?: ?false.*is in use`,
-		"Shall SCOM follow", "n", askKey, key, "Turn those alarms off for team?", "y", apply, "y")
+		"Shall SCOM follow", "n", askKey, key, "Make team the catch-all", "n", "Turn those alarms off for team?", "y", apply, "y")
 	add("pagerduty --name unasked --yes --address "+pager, `is in use`, askKey, key, "Type it again", key)
+	add("pagerduty --name noc --filter= --address "+pager, `Unless"?: ?\["pagerduty", ?"unasked"\].*is in use`,
+		"Shall SCOM follow", "n", askKey, key, "not for pagerduty or unasked?", "y", apply, "y")
 	if _, shown := runCommand(p.Procs[0], "config", "show"); strings.Count(shown, `"Alarms"`) != 1 {
 		t.Errorf("want Alarms only in the entry of team:\n%s", shown)
 	}

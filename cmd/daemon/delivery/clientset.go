@@ -252,11 +252,13 @@ func PipelineConfig(cfg *settings.Cluster, d settings.Destination, batchBytes in
 	}
 
 	applySendPolicy(&c, cfg.SendPolicy(d), d.Stream)
-	uses := normalise.UsedNames(d.CombinedFilter())
 	c.Selective = d.SelectionText() != ""
-	c.HasGroups = len(d.Groups) > 0
-	c.UsesMaintenance = slices.Contains(uses, "inMaintenance")
-	c.UsesHost = len(d.Computers) > 0 || slices.Contains(uses, "host")
+	for _, selection := range append([]settings.Destination{d}, d.Unless...) {
+		uses := normalise.UsedNames(selection.CombinedFilter())
+		c.HasGroups = c.HasGroups || len(selection.Groups) > 0
+		c.UsesMaintenance = c.UsesMaintenance || slices.Contains(uses, "inMaintenance")
+		c.UsesHost = c.UsesHost || len(selection.Computers) > 0 || slices.Contains(uses, "host")
+	}
 	if d.Stream == settings.StreamEvents {
 		adaptToEvents(&c, cfg, d)
 	}
@@ -282,6 +284,7 @@ func EventConfig(node *settings.Node, cfg *settings.Cluster, group string, d set
 		Filter:           d.Filter,
 		Mapping:          d.Mapping,
 		Computers:        d.Computers,
+		Unless:           d.TeamSelections(),
 		Shape:            d.Shape(),
 		GlobalFilter:     d.GlobalFilter,
 		Closes:           d.Closing(),

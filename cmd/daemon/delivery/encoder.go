@@ -36,7 +36,11 @@ type pipelineEncoder struct {
 
 func (c *clientSet) newEncoder(r *Runner, term cluster.Term, spec *pipelineSpec) (*pipelineEncoder, error) {
 	compile := func(group string) (*normalise.Normaliser, error) {
-		return normalise.Compile(c.encoderConfig(r, group, spec))
+		n, err := normalise.Compile(c.encoderConfig(r, group, spec))
+		if err == nil && spec.destination.IsCatchAll() {
+			n.LeaveSentAlertsToTeams(WasSentToTeam(r.state, spec.destination, r.origins(c)))
+		}
+		return n, err
 	}
 	early, err := compile(r.state.ManagementGroup())
 	if err != nil {
@@ -93,7 +97,7 @@ func (e *pipelineEncoder) compileAlertNormaliser(ctx context.Context) error {
 // succeeded.
 var errNoGroup = errors.New("the management group is not known yet")
 
-// Wants reports whether the alert passes the settings Filter, GlobalFilter and Computers. An alert
+// Wants reports whether the alert passes Filter, GlobalFilter, Computers and Unless. An alert
 // also passes a filter that fails, or that needs a rule or monitor which has not been looked up yet.
 // Until the method prepare has succeeded, every alert passes.
 func (e *pipelineEncoder) Wants(a *alert.Alert) bool {

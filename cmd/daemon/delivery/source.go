@@ -28,6 +28,7 @@ func (c *clientSet) newSource(r *Runner, spec *pipelineSpec, encoder *pipelineEn
 	} else {
 		inner = source.Hosts{Source: c.scom, Lists: c.computers}
 		inner = source.LimitToGroups(inner, spec.destination.Groups, c.deadServers[spec.selectionKey()])
+		inner = c.withGroupsOfTeams(inner, r.state, spec, encoder)
 	}
 	return &managementGroupSource{
 		Source:  inner,
@@ -47,7 +48,11 @@ func (c *clientSet) shareConfig(spec *pipelineSpec, encoder *pipelineEncoder) sh
 // selectionKey identifies the rows that the pipeline reads from SCOM: whether they are alerts or
 // events, and from which SCOM groups.
 func (s *pipelineSpec) selectionKey() string {
-	return fmt.Sprintf("%t %q", s.isEventStream(), slices.Sorted(slices.Values(s.destination.Groups)))
+	key := fmt.Sprintf("%t %q", s.isEventStream(), slices.Sorted(slices.Values(s.destination.Groups)))
+	if len(s.destination.GroupsOfTeams()) > 0 { // its rows have Alert.Groups, for which no other pipeline must wait
+		key += " " + s.name
+	}
+	return key
 }
 
 // traceListTimeout is how long an operator's query waits for a list of computers. Most of the query's

@@ -37,8 +37,8 @@ func (s *supervisor) registerPipelines(ctx context.Context, clients *clientSet) 
 
 // origins finds, for each pipeline of the settings, the pipeline in the replicated state whose
 // progress it continues. Their names differ after a rename.
-func (s *supervisor) origins(clients *clientSet) settings.Origins {
-	return s.Settings.History().UpTo(clients.version).Origins(s.state.Pipelines())
+func (r *Runner) origins(clients *clientSet) settings.Origins {
+	return r.Settings.History().UpTo(clients.version).Origins(r.state.Pipelines())
 }
 
 // renameDisplacedOp returns the command that frees the names of removed pipelines for the other

@@ -2,6 +2,7 @@ package health
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -85,10 +86,12 @@ func (m *Monitor) updateFilterTotals(s *v1.Status, selected filterTexts, pipes [
 }
 
 // filterWarnings warns of each Filter that has excluded many alerts, and passed none, since
-// counting began. That is not a fault, because a team may have no alerts.
-func filterWarnings(pipelines []v1.Pipeline) (all []string) {
+// counting began. That is not a fault, because a team may have no alerts. A catch-all is meant to
+// have none, so it causes no warning. cfg may be nil.
+func filterWarnings(pipelines []v1.Pipeline, cfg *settings.Cluster) (all []string) {
 	for _, p := range pipelines {
-		if !p.OfEvents() && p.Filter.Passed == 0 && p.Filter.Held >= minFilteredToWarn { // excluding all events is common
+		passesNothing := p.Filter.Passed == 0 && p.Filter.Held >= minFilteredToWarn
+		if passesNothing && !p.OfEvents() && !isCatchAll(cfg, p.Destination()) { // excluding all events is common
 			all = append(all, wording.AllFiltered.Fill(wording.Facts{
 				Subject: p.Destination(),
 				Count:   p.Filter.Held,
@@ -97,6 +100,12 @@ func filterWarnings(pipelines []v1.Pipeline) (all []string) {
 		}
 	}
 	return all
+}
+
+func isCatchAll(cfg *settings.Cluster, name string) bool {
+	return cfg != nil && slices.ContainsFunc(cfg.Destinations, func(e settings.DestinationEntry) bool {
+		return e.Name == name && len(e.Unless) > 0
+	})
 }
 
 // filterLogger periodically logs how many alerts a Filter excludes.

@@ -22,7 +22,8 @@ func TestOnlyAFilterThatLetsNoneOfManyAlertsThroughHasAWarning(t *testing.T) {
 		{Name: "alerts/one", Filter: v1.Filtered{Held: 212, Passed: 1}},
 		{Name: "alerts/few", Filter: v1.Filtered{Held: 19}},
 		{Name: "events/none", Filter: v1.Filtered{Held: 20}},
-	})
+		{Name: "alerts/rest", Filter: v1.Filtered{Held: 20}},
+	}, &settings.Cluster{Destinations: []settings.DestinationEntry{{Name: "rest", Unless: []string{"one"}}}})
 	if want := wording.AllFiltered.Fill(wording.Facts{Subject: "none", Count: 20}); len(got) != 1 || got[0] != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

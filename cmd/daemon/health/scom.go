@@ -28,8 +28,8 @@ func missingGroupFindings(p pipeline.Status) []finding {
 	return []finding{pipelineFinding(p, alert.CauseGroupsMissing, facts)}
 }
 
-// unknownHostFindings reports a pipeline that selects alerts by server, and cannot determine the
-// server of some.
+// unknownHostFindings reports a pipeline that selects alerts by server or by group, and cannot
+// determine that for some alerts.
 func unknownHostFindings(p pipeline.Status) (out []finding) {
 	add := func(cause alert.Cause, fault string) {
 		if fault != "" {
@@ -37,6 +37,7 @@ func unknownHostFindings(p pipeline.Status) (out []finding) {
 		}
 	}
 	add(alert.CauseNoWatchers, p.HostStatus.WatchersFault)
+	add(alert.CauseTeamGroup, p.HostStatus.TeamGroupFault)
 	add(alert.CauseNoComputers, p.HostStatus.ListFault)
 	return out
 }

@@ -29,6 +29,7 @@ type DryRun struct {
 	scom                   *scom.Client
 	computers              *computers.Lists
 	sdk                    *sdk.Local        // connects to SCOM's SDK; nil if the dry run uses the leader's SCOM client
+	inUse                  *settings.Cluster // the settings in use
 	tried                  *settings.Cluster // the proposed settings
 	origins                settings.Origins  // for each tried destination, the existing pipeline that it would continue
 	state                  *state.State      // the replicated state; nil outside a node
@@ -38,6 +39,7 @@ type DryRun struct {
 	groupInUse, triedGroup string            // the name of SCOM's management group with the current and the tried settings
 
 	filterResults normalise.SharedResults // of all encoders of the run
+	groups        groupIndex              // see readGroups
 }
 
 // OpenDryRun logs on to the SCOM that the tried settings name. It is for commands that run outside
@@ -50,6 +52,7 @@ func OpenDryRun(ctx context.Context, node *settings.Node, inUse, tried *settings
 
 	run := &DryRun{
 		node:    node,
+		inUse:   inUse,
 		tried:   tried,
 		origins: inUse.OriginsOf(tried),
 		sdk:     sdk.NewLocal(node.SDKConfig("", hclog.NewNullLogger())),
@@ -147,6 +150,10 @@ func (r *DryRun) Compare(ctx context.Context, moogsoft MoogsoftAlerts) (*Compari
 		}
 	}
 
+	r.readGroups(ctx, alert.Query{Open: true}, d.GroupsOfTeams())
+	if err := r.groups.gap(d.GroupsOfTeams()); err != nil {
+		return nil, err
+	}
 	source := r.newSource(normaliser)
 	switch response, err := r.limitToGroups(source, d.Groups).Poll(ctx, alert.Query{Open: true}, rowHandler(skipped)); {
 	case err != nil:

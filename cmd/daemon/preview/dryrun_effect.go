@@ -1,7 +1,6 @@
 package preview
 
 import (
-	"context"
 	"fmt"
 	"reflect"
 	"slices"
@@ -22,14 +21,14 @@ type effectCounter struct {
 	// forecastInUse predicts what the settings in use would send. It is nil if they send nothing to
 	// this receiver, or if the SCOM groups that they select cannot be read.
 	forecastInUse      *pipeline.Forecast
-	trial              *Trial            // compares an alert's event under the two settings
-	inGroups           map[alert.ID]bool // the open alerts in the SCOM groups that the tried settings select; nil means all alerts
-	resendsAll         bool              // the destination is sent all its open alerts: periodically, or because it has a new receiver
-	lacksAllAlerts     bool              // the destination has lost its open alerts, or never had them
-	missedStateChanges bool              // the settings in use do not send changes of the resolution state, but the tried ones do
+	trial              *Trial   // compares an alert's event under the two settings
+	groups             []string // the Groups in the tried settings
+	resendsAll         bool     // the destination is sent all its open alerts: periodically, or because it has a new receiver
+	lacksAllAlerts     bool     // the destination has lost its open alerts, or never had them
+	missedStateChanges bool     // the settings in use do not send changes of the resolution state, but the tried ones do
 
-	inGroupsBefore map[alert.ID]bool // like inGroups, for the settings in use
-	shortensHold   bool              // the tried settings shorten HoldSeconds, the time for which a new alert waits before it is sent
+	groupsInUse  []string
+	shortensHold bool // the tried settings shorten HoldSeconds, the time for which a new alert waits before it is sent
 }
 
 // isReceiverUnserved reports whether the settings in use send nothing to the destination's receiver.
@@ -51,7 +50,7 @@ func (r *DryRun) affects(d settings.Destination, from settings.Origin) bool {
 
 // newEffectCounter returns a counter for the destination. It returns nil if the destination is not
 // affected, or if its alerts cannot be counted. It can return both a counter and a warning.
-func (r *DryRun) newEffectCounter(ctx context.Context, d settings.Destination) (e *effectCounter, warning error) {
+func (r *DryRun) newEffectCounter(d settings.Destination) (e *effectCounter, warning error) {
 	from := r.origins.ByPipeline[d.Pipeline()]
 	if r.state == nil || !r.tried.IsActiveAlertPolling || !r.affects(d, from) {
 		return nil, nil
@@ -60,14 +59,20 @@ func (r *DryRun) newEffectCounter(ctx context.Context, d settings.Destination) (
 	if err != nil {
 		return nil, err
 	}
+	if err := r.groups.fault(d.Groups); err != nil {
+		return nil, fmt.Errorf("the alerts that would be sent now are not counted, because the Groups could not be read: %w", err)
+	}
 
+	t.proposed.LeaveSentAlertsToTeams(delivery.WasSentToTeam(r.state, d, r.origins))
 	cfg := delivery.PipelineConfig(r.tried, d, 0)
 	mutes := r.triedMutes.ForDestination(d.Name, r.triedVersion)
 	moves := d.DropsDuplicates() && !d.SameReceiver(from.Destination)
 	e = &effectCounter{
-		forecast:   delivery.NewForecast(r.state, from.Pipeline, cfg, t.proposed, mutes),
-		trial:      t,
-		resendsAll: cfg.LifeCycle.NeedsRefresh || moves,
+		forecast:    delivery.NewForecast(r.state, from.Pipeline, cfg, t.proposed, mutes),
+		trial:       t,
+		groups:      d.Groups,
+		groupsInUse: from.Destination.Groups,
+		resendsAll:  cfg.LifeCycle.NeedsRefresh || moves,
 	}
 	e.Pager = d.LifeCycle().IsPager()
 	e.lacksAllAlerts = isReceiverUnserved(d, from)
@@ -75,59 +80,22 @@ func (r *DryRun) newEffectCounter(ctx context.Context, d settings.Destination) (
 		e.missedStateChanges = delivery.PipelineConfig(from.LastSettings, from.Destination, 0).Changes == decide.ChangesOpenClose &&
 			cfg.Changes != decide.ChangesOpenClose
 	}
-	if t.current != nil && !e.lacksAllAlerts {
+	// If the SCOM groups of the settings in use cannot be read, assume that those settings send
+	// nothing. The tried settings may repair the groups, so every alert that they would send counts as
+	// an effect of the change.
+	if t.current != nil && !e.lacksAllAlerts && r.groups.fault(e.groupsInUse) == nil {
+		t.current.LeaveSentAlertsToTeams(delivery.WasSentToTeam(r.state, from.Destination, settings.Origins{}))
 		cfgInUse := delivery.PipelineConfig(from.LastSettings, from.Destination, 0)
 		mutesInUse := r.mutesInUse.ForDestination(from.Destination.Name, r.triedVersion-1)
 		e.forecastInUse = delivery.NewForecast(r.state, from.Pipeline, cfgInUse, t.current, mutesInUse)
 		e.shortensHold = cfg.Hold < cfgInUse.Hold
 	}
-
-	sameGroups := slices.Equal(d.Groups, from.Destination.Groups)
-	if !sameGroups && len(d.Groups) > 0 {
-		r.scom.GroupNames(ctx) // refresh the names, because a group may just have been created
-	}
-	if !sameGroups && e.forecastInUse != nil {
-		e.inGroupsBefore, _, err = r.openAlertsIn(ctx, from.Destination.Groups)
-		// If the SCOM groups of the settings in use cannot be read, assume that those settings send
-		// nothing. The tried settings may repair the groups, so every alert that they would send
-		// counts as an effect of the change.
-		if err != nil {
-			e.forecastInUse = nil
-		}
-	}
-	inGroups, response, err := r.openAlertsIn(ctx, d.Groups)
-	e.inGroups = inGroups
-	if sameGroups {
-		e.inGroupsBefore = inGroups
-	}
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("the alerts that would be sent now are not counted, because the Groups could not be read: %w", err)
-	case response.MissingGroups != "":
-		return e, fmt.Errorf("SCOM cannot identify %s in Groups", response.MissingGroups)
-	case response.HostStatus.WatchersFault != "":
-		return e, fmt.Errorf("the alerts of dead servers are not counted: %s", response.HostStatus.WatchersFault)
-	}
-	return e, nil
-}
-
-// openAlertsIn returns the open alerts of the named SCOM groups. Without groups it returns nil,
-// which stands for all alerts.
-func (r *DryRun) openAlertsIn(ctx context.Context, groups []string) (map[alert.ID]bool, alert.Response, error) {
-	if len(groups) == 0 {
-		return nil, alert.Response{}, nil
-	}
-	ids := map[alert.ID]bool{}
-	response, err := r.limitToGroups(r.scom, groups).Poll(ctx, alert.Query{Open: true}, func(row alert.Row) error {
-		ids[row.ID] = true
-		return nil
-	})
-	return ids, response, err
+	return e, r.groups.gap(d.Groups)
 }
 
 // wasInGroups reports whether the alert is in the SCOM groups that the settings in use select.
 func (e *effectCounter) wasInGroups(a *alert.Alert) bool {
-	return e.inGroupsBefore == nil || e.inGroupsBefore[a.ID]
+	return a.Groups.IsSelectedBy(e.groupsInUse)
 }
 
 // isSentAnyway reports whether the settings in use would send the alert too, so that sending it is
@@ -147,12 +115,9 @@ func (e *effectCounter) isSummarisedAnyway(a *alert.Alert) bool {
 	return e.forecastInUse != nil && e.forecastInUse.Predict(a, e.wasInGroups(a)).Summarised
 }
 
-// isInGroups reports whether the alert is in the SCOM groups that the tried settings select.
-func (e *effectCounter) isInGroups(a *alert.Alert) bool { return e.inGroups == nil || e.inGroups[a.ID] }
-
 // add counts the effect of the tried settings on one alert.
 func (e *effectCounter) add(a *alert.Alert) {
-	inGroups := e.isInGroups(a)
+	inGroups := a.Groups.IsSelectedBy(e.groups)
 	prediction := e.forecast.Predict(a, inGroups)
 	opened := !prediction.Open && prediction.WouldSend
 	sent := opened || prediction.FailsAgain

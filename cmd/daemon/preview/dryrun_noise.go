@@ -27,6 +27,7 @@ func (r *DryRun) NoiseReport(ctx context.Context, days int, progress func(percen
 	// byGroup holds, for each SCOM group, the indexes of the destinations that get its alerts. The
 	// key "" stands for all alerts.
 	byGroup := map[string][]int{}
+	var groupsOfTeams []string
 	source := r.newSource()
 	for i, d := range r.tried.AlertPipelines() {
 		d.Mapping = nil // the Mapping only formats events, so skip the SCOM queries that its fields need
@@ -42,6 +43,7 @@ func (r *DryRun) NoiseReport(ctx context.Context, days int, progress func(percen
 			SummariseAfter: r.tried.SendPolicy(d).SummariseAfter,
 			Policy:         delivery.PipelineConfig(r.tried, d, 0).Policy(filter),
 		})
+		groupsOfTeams = append(groupsOfTeams, d.GroupsOfTeams()...)
 		if len(d.Groups) == 0 {
 			byGroup[""] = append(byGroup[""], i)
 		}
@@ -67,6 +69,10 @@ read:
 		q := alert.Query{From: alert.MillisOf(since).Add(time.Duration(step) * noiseQuerySpan)}
 		if step < steps-1 {
 			q.To = q.From.Add(noiseQuerySpan)
+		}
+		r.readGroups(ctx, q, groupsOfTeams)
+		if err := r.groups.fault(groupsOfTeams); err != nil {
+			return NoiseReport{}, fmt.Errorf("read SCOM's alerts: %w", err)
 		}
 		for group, destinations := range byGroup {
 			_, err := sources[group].Poll(ctx, q, func(row alert.Row) error {

@@ -42,6 +42,7 @@ func Simulate(ctx context.Context, leader Leader, text []byte, query v1.Simulate
 		node:         session.Node,
 		scom:         session.SCOM,
 		computers:    session.Computers,
+		inUse:        session.OpenedWith,
 		tried:        cfg,
 		origins:      session.Settings.OriginsOf(cfg),
 		state:        session.State,
@@ -88,12 +89,14 @@ func (r *DryRun) Simulate(ctx context.Context, query v1.SimulateQuery) (v1.Simul
 		q = alert.Query{IDs: []alert.ID{id}}
 	}
 
+	r.readAllGroups(ctx, q)
+	destinations := r.tried.AlertPipelines()
 	examples := make([]*Example, len(trials))
 	effects := make([]*effectCounter, len(trials))
 	warnings := make([]error, len(trials))
-	for i, d := range r.tried.AlertPipelines() {
+	for i, d := range destinations {
 		if query.Alert == "" {
-			effects[i], warnings[i] = r.newEffectCounter(ctx, d)
+			effects[i], warnings[i] = r.newEffectCounter(d)
 			examples[i] = r.exampleFor(d)
 		}
 		if effects[i] != nil {
@@ -119,7 +122,7 @@ func (r *DryRun) Simulate(ctx context.Context, query v1.SimulateQuery) (v1.Simul
 			if effects[i] != nil {
 				effects[i].add(row.Alert)
 			}
-			examples[i].Add(row.Alert, effects[i] == nil || effects[i].isInGroups(row.Alert))
+			examples[i].Add(row.Alert, row.Alert.Groups.IsSelectedBy(destinations[i].Groups))
 		}
 		return nil
 	})
@@ -131,7 +134,7 @@ func (r *DryRun) Simulate(ctx context.Context, query v1.SimulateQuery) (v1.Simul
 	if query.Alert != "" && simulation.Tried == 0 {
 		return simulation, errors.New("SCOM shows no alert with the id " + query.Alert)
 	}
-	for i, d := range r.tried.AlertPipelines() {
+	for i, d := range destinations {
 		result := trials[i].Result()
 		result.Message = examples[i].Message()
 		_, known := r.origins.ByPipeline[d.Pipeline()]
@@ -141,6 +144,9 @@ func (r *DryRun) Simulate(ctx context.Context, query v1.SimulateQuery) (v1.Simul
 		}
 		if warnings[i] != nil {
 			result.Warnings = append(result.Warnings, human.Sentence(warnings[i].Error()))
+		}
+		if gap := r.groups.gap(d.GroupsOfTeams()); gap != nil {
+			result.Warnings = append(result.Warnings, human.Sentence("The figures include alerts of the teams in Unless: "+gap.Error()))
 		}
 		if source.affects(trials[i].Encoders()...) {
 			result.Warnings = append(result.Warnings, source.warning())

@@ -21,7 +21,7 @@ const dryRunListTimeout = 10 * time.Second
 // also looks up each alert's workflow (its rule or monitor), which a pipeline would do itself.
 func (r *DryRun) newSource(encoders ...*normalise.Normaliser) *workflowSource {
 	hosts := source.Hosts{Source: r.scom, Lists: r.computers, ListTimeout: dryRunListTimeout}
-	return &workflowSource{Source: hosts, workflows: r.scom, encoders: encoders}
+	return &workflowSource{Source: indexedSource{Source: hosts, index: &r.groups}, workflows: r.scom, encoders: encoders}
 }
 
 // limitToGroups limits a source to the named SCOM groups, in the same way as for a pipeline.
@@ -100,11 +100,8 @@ func (s *workflowSource) maxNeed(a *alert.Alert) (highest alert.WorkflowNeed) {
 // withKnowledge is set, they include their knowledge articles. It uses at most half of the time
 // until the deadline, because Poll must still repeat its query afterwards.
 func (s *workflowSource) lookUp(ctx context.Context, alerts []alert.WorkflowRef, withKnowledge bool, found map[alert.ID]*alert.Workflow) {
-	if end, limited := ctx.Deadline(); limited {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, time.Until(end)/2)
-		defer cancel()
-	}
+	ctx, cancel := withHalfOfTimeLeft(ctx)
+	defer cancel()
 	for refs := range slices.Chunk(alerts, pipeline.MaxLookups) {
 		if err := s.workflows.LookUpWorkflows(ctx, refs, withKnowledge); err != nil {
 			s.lookupErr = err
@@ -113,6 +110,13 @@ func (s *workflowSource) lookUp(ctx context.Context, alerts []alert.WorkflowRef,
 			found[ref.ID] = s.workflows.Workflow(ref.ID, withKnowledge)
 		}
 	}
+}
+
+func withHalfOfTimeLeft(ctx context.Context) (context.Context, context.CancelFunc) {
+	if end, limited := ctx.Deadline(); limited {
+		return context.WithTimeout(ctx, time.Until(end)/2)
+	}
+	return context.WithCancel(ctx)
 }
 
 // affects reports whether workflows that could not be looked up may have changed the results of

@@ -206,6 +206,10 @@ func (d *Trial) Add(row *alert.Alert) {
 	if sentThen {
 		result.SentThen++
 	}
+	isLeftToTeam := !sentThen && d.proposed.TeamOf(a) != ""
+	if isLeftToTeam {
+		result.LeftToTeams++
+	}
 	if result.SentThen == 0 &&
 		slices.ContainsFunc(d.proposed.WhyFiltered(a), func(f normalise.FailedCondition) bool { return f.Global }) {
 		d.globallyExcluded++
@@ -221,7 +225,7 @@ func (d *Trial) Add(row *alert.Alert) {
 	}
 	if a.Severity == alert.Error && sentNow {
 		d.errorsSentNow++
-		if sentThen {
+		if sentThen || isLeftToTeam {
 			d.errorsStillSent++
 		}
 	}
@@ -399,11 +403,11 @@ func (d *Trial) warnings() []string {
 	warn := func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }
 
 	switch {
-	case d.tried > 0 && result.SentThen == 0:
+	case d.tried > 0 && result.SentThen+result.LeftToTeams == 0:
 		warn("NOTHING WOULD BE SENT. The %s lets none of %d %s through.", d.causeOfNothingSent(), d.tried, d.terms.plural)
 	case d.errorsSentNow > 0 && d.errorsStillSent == 0:
 		warn("No %s of %s Error would be sent; there were %d.", d.terms.singular, d.terms.severity, d.errorsSentNow)
-	case result.SentThen*10 < result.SentNow:
+	case (result.SentThen+result.LeftToTeams)*10 < result.SentNow:
 		warn("Of %d %s that are sent now, %d would be left.", result.SentNow, d.terms.plural, result.SentThen)
 	case d.errorsStillSent < d.errorsSentNow:
 		warn("%d of the %d have %s Error.", d.errorsSentNow-d.errorsStillSent, result.Held, d.terms.severity)

@@ -200,8 +200,15 @@ func (s *alertTrace) explainFiltered(line *v1.TracedAlert) {
 		return
 	}
 
-	s.reason = "it was excluded by " + s.filterNames(s.lastDecision)
 	byComputers, conditions := parseFilterReason(s.lastDecision)
+	if team := teamIn(conditions); team != "" {
+		s.reason = "it belongs to a team"
+		line.Why = "`Unless` leaves it to destination " + v1.OneLine(team) + "."
+		line.Do = "to send it here too: " + code(s.sendCommand(line))
+		return
+	}
+
+	s.reason = "it was excluded by " + s.filterNames(s.lastDecision)
 	if byComputers {
 		line.Why = "Its host did not match `Computers`."
 	}
@@ -245,6 +252,14 @@ func parseFilterReason(e *record.Entry) (byComputers bool, conditions []normalis
 		}
 	}
 	return byComputers, conditions
+}
+
+// teamIn returns the destination to which a catch-all has left an alert, or "".
+func teamIn(conditions []normalise.FailedCondition) string {
+	if len(conditions) != 1 || conditions[0].Condition != normalise.UnlessKey || len(conditions[0].Values) == 0 {
+		return ""
+	}
+	return conditions[0].Values[0].Value
 }
 
 // filterNames names the settings that excluded an alert.

@@ -1,0 +1,230 @@
+package simulated
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording/wordingtest"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
+	"scomconnector/test/rig"
+)
+
+const teamsRoutingKey = "0123456789abcdef0123456789abcdef"
+
+// teamSelections are the keys of three teams and their catch-all.
+var teamSelections = map[string]string{
+	"dba":   `"Filter": "name startsWith 'Database' and severity == 'Error' and !inMaintenance"`,
+	"web":   `"Computers": ["web*", "iis*"]`,
+	"print": `"Groups": ["Print Servers"]`,
+	"noc":   `"Filter": "severity != 'Information'", "Unless": ["dba", "web", "print"]`,
+}
+
+// teamSite is a world with a pager for each of teamSelections.
+type teamSite struct {
+	*world
+	pagers map[string]*publishertest.PagerDuty // by host, which is the destination's first name
+	wanted map[string][]string                 // by alert: the hosts of the pagers that it must have paged
+}
+
+func withTeams(t *testing.T, s site, f func(s *teamSite)) {
+	s.home = t.TempDir()
+	for _, id := range []string{"primary", "secondary"} {
+		rig.WriteSecret(t, s.home+"/"+id, "key", teamsRoutingKey)
+	}
+	var entries []string
+	for _, name := range slices.Sorted(maps.Keys(teamSelections)) {
+		entries = append(entries, fmt.Sprintf(
+			`{"Name": %q, "Type": "pagerduty", "Url": "http://%[1]s:80", "RoutingKey": "file:key", "SummariseAfter": 0, %s}`,
+			name, teamSelections[name]))
+	}
+	s.settings += quick + `"Destinations": [` + strings.Join(entries, ",") + "],"
+	s.scom = withComputers(scomtest.ComputersDocumented)
+	s.lams = noLAM
+
+	inWorld(t, s, func(w *world) {
+		teams := &teamSite{world: w, pagers: map[string]*publishertest.PagerDuty{}, wanted: map[string][]string{}}
+		for name := range teamSelections {
+			ln, err := w.net.Listen(name + ":80")
+			if err != nil {
+				t.Fatal(err)
+			}
+			teams.pagers[name] = publishertest.NewPagerDuty(teamsRoutingKey)
+			teams.pagers[name].Serve(ln)
+			defer teams.pagers[name].Close()
+		}
+		w.pass(20 * time.Second) // a pager gets what changes after its start
+		f(teams)
+	})
+}
+
+func (s *teamSite) raiseOn(host, name string) string {
+	return s.group.Raise(scomtest.Alert{Name: name, Severity: scomtest.Error, PrincipalName: host + ".contoso.corp"})
+}
+
+// raiseForEach raises alerts for each team and for the catch-all.
+func (s *teamSite) raiseForEach() {
+	s.wanted[s.raiseOn("sql07", "Database is offline")] = []string{"dba"}
+	s.wanted[s.raiseOn("iis08", "Site is down")] = []string{"web"}
+	s.wanted[s.printerFails()] = []string{"print"}
+	s.wanted[s.serverDies("prn2.contoso.corp")] = []string{"print"}
+	s.wanted[s.serverDies("dc1.contoso.corp")] = []string{"noc"}
+	s.wanted[s.raiseOn("dc2", "Disk is full")] = []string{"noc"}
+}
+
+// paged returns a pager's host for each incident of the alert.
+func (s *teamSite) paged(id string) (hosts []string) {
+	for _, name := range slices.Sorted(maps.Keys(s.pagers)) {
+		for _, incident := range s.pagers[name].Incidents() {
+			if strings.Contains(incident.Key, id) {
+				hosts = append(hosts, name)
+			}
+		}
+	}
+	return hosts
+}
+
+// expectPages lets two reconciles of the catch-all pass, and compares the incidents with wanted.
+func (s *teamSite) expectPages(when string) {
+	s.t.Helper()
+	s.pass(100 * time.Second)
+	for id, want := range s.wanted {
+		if got := s.paged(id); !slices.Equal(got, want) {
+			s.t.Fatalf("%s: alert %s has paged %q, want %q", when, id, got, want)
+		}
+	}
+}
+
+func TestEachAlertPagesOneOfThreeTeamsOrTheCatchAll(t *testing.T) {
+	withTeams(t, site{nodes: 3, node: fewHeartbeats()}, func(s *teamSite) {
+		s.awaitVoters()
+		s.raiseForEach()
+		lessSevere := s.raiseOn("sql08", "Database is slow")
+		s.wanted[lessSevere] = []string{"dba"}
+		s.expectPages("at first")
+		s.group.Update(lessSevere, "System", func(a *scomtest.Alert) { a.Severity = scomtest.Warning })
+
+		for _, id := range s.members {
+			s.sever(id, "web")
+		}
+		mute := s.muteForMinutes(60, v1.MuteSelection{Destination: "print", All: true})
+		s.raiseForEach()
+		s.pass(time.Minute)
+		s.crash(s.leader())
+		s.raiseForEach()
+		s.pass(2 * time.Minute)
+		for _, id := range s.members {
+			s.restore(id, "web")
+		}
+		if _, err := s.operator(s.leader()).EndMute(s.t.Context(), mute.ID); err != nil {
+			t.Fatal(err)
+		}
+		s.expectPages("after an outage, a mute and a failover")
+
+		s.raiseForEach()
+		s.change(s.leader(), `"Name": "dba"`, `"Name": "sql", "PreviousName": "dba"`, `"Name": "print"`, `"Name": "output"`, `"print"]`, `"output"]`)
+		s.raiseForEach()
+		s.expectPages("after two renames")
+	})
+}
+
+func TestACatchAllLeavesAnAlertInMaintenanceToItsTeam(t *testing.T) {
+	withTeams(t, site{}, func(s *teamSite) {
+		id := s.group.Raise(scomtest.Alert{Name: "Database is offline", Severity: scomtest.Error, InMaintenance: true})
+		s.wanted[id] = nil
+		s.expectPages("in maintenance mode")
+		if said := fmt.Sprint(s.trace("primary", id)); !strings.Contains(said, "`Unless` leaves it to destination dba.") {
+			t.Errorf("trace says %s, want the team's name", said)
+		}
+	})
+}
+
+func TestACatchAllGetsAMutedAlertThatLeavesItsTeamsGroup(t *testing.T) {
+	withTeams(t, site{}, func(s *teamSite) {
+		sent := s.printerFails()
+		s.wanted[sent] = []string{"print"}
+		s.pass(10 * time.Second)
+		s.muteForMinutes(60, v1.MuteSelection{Destination: "print", All: true})
+		muted := s.printerFails()
+		s.wanted[muted] = nil
+		s.expectPages("in the group")
+
+		s.group.SetMembers(printServers, nil)
+		s.wanted[muted] = []string{"noc"}
+		s.expectPages("outside the group")
+	})
+}
+
+func TestACatchAllGetsOnlyTheNewAlertsOfAGroupThatCannotBeRead(t *testing.T) {
+	withTeams(t, site{}, func(s *teamSite) {
+		s.muteForMinutes(60, v1.MuteSelection{Destination: "print", All: true})
+		s.wanted[s.printerFails()] = nil
+		s.pass(15 * time.Minute) // until the catch-all's cursor has passed the alert
+
+		s.group.DeleteGroup(printServers)
+		s.wanted[s.raiseOn("iis08", "Site is down")] = []string{"web"}
+		s.pass(12 * time.Minute) // until the group's cached id has expired
+		s.wanted[s.printerFails()] = []string{"noc"}
+		s.wanted[s.raiseOn("dc2", "Disk is full")] = []string{"noc"}
+		s.expectPages("without the group")
+		if !wordingtest.HasExplanation(s.log.String(), alert.CauseTeamGroup) {
+			t.Error("no finding says that the catch-all gets the group's alerts")
+		}
+
+		s.crashAndStart("primary")
+		s.wanted[s.printerFails()] = []string{"noc"}
+		s.expectPages("after a restart")
+
+		s.group.SetMembers(printServers, []string{onePrinter})
+		s.awaitLevelOK(5 * time.Minute)
+	})
+}
+
+func TestAnIdleCatchAllIsHealthy(t *testing.T) {
+	withTeams(t, site{}, func(s *teamSite) {
+		for i := range 25 {
+			s.wanted[s.raiseOn(fmt.Sprint("web", i), "Site is down")] = []string{"web"}
+		}
+		s.expectPages("with alerts of one team")
+		status := s.status("primary")
+		if status.Verdict.Level != v1.OK || strings.Contains(fmt.Sprint(status.Warnings), "Filter of destination noc") {
+			t.Errorf("got %+v with the warnings %q, want none about the catch-all", status.Verdict, status.Warnings)
+		}
+	})
+}
+
+// simulated previews an edit of the settings in use.
+func (s *teamSite) simulated(edit ...string) v1.Simulation {
+	s.t.Helper()
+	text := strings.NewReplacer(edit...).Replace(s.settingsOf("primary").Text)
+	result, err := s.operator("primary").Simulate(s.t.Context(), []byte(text), v1.SimulateQuery{})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return result
+}
+
+func TestAPreviewSaysWhatACatchAllWouldGet(t *testing.T) {
+	withTeams(t, site{}, func(s *teamSite) {
+		s.raiseForEach()
+		s.expectPages("at first")
+		catchAllAfter := func(edit ...string) v1.SimulatedDestination { return s.simulated(edit...).Destinations[1] }
+
+		if got := catchAllAfter(`, "iis*"`, ""); got.SentNow != 2 || got.SentThen != 3 || got.Effect.Opened != 0 {
+			t.Errorf("with a narrower team: got %+v and %+v, want one more alert, which stays with its team", got, got.Effect)
+		}
+		if got := catchAllAfter(`, "print"]`, "]"); got.SentThen != 4 || got.Effect.Opened != 2 {
+			t.Errorf("without the team of a group: got %+v and %+v, want two more alerts, which page", got, got.Effect)
+		}
+		got := catchAllAfter(`"iis*"`, `"iis*", "dc*"`)
+		if got.SentThen != 0 || got.LeftToTeams != 6 || len(got.Warnings) != 1 || !strings.HasPrefix(got.Warnings[0], "Only 6 alerts") {
+			t.Errorf("without a gap: got %+v, want an idle catch-all, and no warning of that", got)
+		}
+	})
+}
