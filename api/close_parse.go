@@ -16,6 +16,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/typedtime"
 	"scomconnector/publisher/normalise"
 )
 
@@ -150,13 +151,13 @@ func parseWait(r *http.Request) (time.Duration, error) {
 		return 0, nil
 	}
 	text := strings.TrimSpace(query.Get("wait"))
-	wait, err := time.ParseDuration(text)
+	wait, err := typedtime.Length(text)
 	if seconds, numberErr := strconv.ParseFloat(text, 64); numberErr == nil && seconds >= 0 &&
 		seconds <= maxWait.Seconds() {
 		wait = time.Duration(seconds * float64(time.Second))
 		err = nil
 	}
-	if err != nil || wait < 0 || wait > maxWait {
+	if err != nil || wait > maxWait {
 		return 0, malformed("wait must be a duration from 0s to %.0fs, such as wait=5s, not %q",
 			maxWait.Seconds(), human.Clip(text, 20))
 	}

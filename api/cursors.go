@@ -10,6 +10,7 @@ import (
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/typedtime"
 )
 
 // Cursors lets an operator read and rewind the pipelines' cursors. It must be safe for concurrent
@@ -29,7 +30,7 @@ func (s *server) cursors(w http.ResponseWriter, r *http.Request) {
 	var to time.Time
 	if text := r.URL.Query().Get("to"); text != "" {
 		var err error
-		if to, err = time.Parse(time.RFC3339Nano, text); err != nil {
+		if to, err = typedtime.Zoned(text); err != nil {
 			writeError(w, fmt.Errorf("%w: to must be a time such as 2026-01-02T03:04:05Z", errBadRequest))
 			return
 		}
@@ -62,11 +63,11 @@ func rewindTimeField(s *server, f formValues, zone *time.Location) page.Choice {
 }
 
 func (f formValues) rewindOrder() (v1.RewindOrder, error) {
-	to, err := v1.Moment(f["to"], time.Now())
+	to, err := typedtime.ZonedPast(f["to"], time.Now())
 	if err != nil {
 		return v1.RewindOrder{}, fmt.Errorf("%w: the time %q: %w", errBadRequest, human.Clip(f["to"], 40), err)
 	}
-	return v1.RewindOrder{Pipeline: f["pipeline"], To: to}, nil
+	return v1.RewindOrder{Pipeline: f["pipeline"], To: to.UTC()}, nil
 }
 
 func planRewind(s *server, _ v1.Status, f formValues) ([]string, error) {

@@ -14,6 +14,7 @@ import (
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/typedtime"
 )
 
 // Errors of Records.Trace.
@@ -63,11 +64,11 @@ func parseTraceQuery(form url.Values) (v1.TraceQuery, error) {
 
 	for name, to := range map[string]*time.Time{"from": &query.From, "to": &query.To} {
 		if text := form.Get(name); text != "" {
-			at, err := v1.Moment(text, time.Now())
+			at, err := typedtime.ZonedPast(text, time.Now())
 			if err != nil {
 				return query, fmt.Errorf("%w: %s: %w", ErrInvalidQuery, name, err)
 			}
-			*to = at
+			*to = at.UTC()
 		}
 	}
 	if text := form.Get("offset"); text != "" {

@@ -26,6 +26,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/tools/agents"
 	"scomconnector/poller/kit/certfile"
+	"scomconnector/poller/kit/typedtime"
 	"scomconnector/poller/scom/sdk"
 )
 
@@ -132,7 +133,7 @@ func applyFlags(flags *pflag.FlagSet) applyOptions {
 	flags.Func("settle",
 		"`TIME` how long agents have to report to their new server (default 5m, which is five of SCOM's heartbeats)",
 		func(text string) (err error) {
-			if settle, err = time.ParseDuration(text); err != nil || settle < time.Second || settle > time.Hour {
+			if settle, err = typedtime.Length(text); err != nil || settle < time.Second || settle > time.Hour {
 				return errors.New("expected a duration from 1s to 1h, such as 10m")
 			}
 			return nil

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/typedtime"
 )
 
 func newCursorsCommand() *cobra.Command {
@@ -43,7 +44,7 @@ skipped. At most 7 days back: by default SCOM deletes resolved alerts after that
 A rewind begins OverlapSeconds before --to.`,
 		Example: `  scomconnector cursors rewind --to 6h`,
 	}
-	to := cmd.Flags().String("to", "", "`TIME` 2026-01-02T03:04:05Z, or how long ago: 90m, 6h, 7d, 1d12h")
+	to := cmd.Flags().String("to", "", "`TIME` "+typedtime.PastForms)
 	return changeCommand(cmd, func(t terminal, n *nodeClient, pipeline string) error {
 		return rewindCursor(t, n, pipeline, *to)
 	})
@@ -91,9 +92,9 @@ func parseRewindTime(typed string, now time.Time) (time.Time, error) {
 	if typed == "" {
 		return time.Time{}, usageError{errors.New("cursors rewind needs --to TIME, such as 2026-01-02T03:04:05Z, 6h or 7d")}
 	}
-	to, err := v1.Moment(typed, now)
+	to, err := typedtime.Past(typed, now)
 	if err != nil {
 		return to, usageError{fmt.Errorf("--to %q: %w", clip(typed, 60), err)}
 	}
-	return to, nil
+	return to.UTC(), nil
 }

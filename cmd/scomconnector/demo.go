@@ -18,6 +18,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/spf13/cobra"
+
+	"scomconnector/poller/kit/typedtime"
 )
 
 // maxStorm is the limit of --storm, because the simulators keep all alerts in memory. It equals one
@@ -83,7 +85,7 @@ that is removed at the end. Ctrl-C stops the demo.`,
 			return nil
 		})
 	flags.Func("for", "`TIME` stop after this time, such as 30s", func(s string) (err error) {
-		opts.duration, err = time.ParseDuration(s)
+		opts.duration, err = typedtime.Length(s)
 		if err != nil || opts.duration <= 0 {
 			return errors.New("accepted is a time such as 30s, 5m or 1h")
 		}

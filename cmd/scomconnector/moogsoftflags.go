@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"scomconnector/cmd/tools/doctor"
+	"scomconnector/poller/kit/typedtime"
 	"scomconnector/publisher/graze"
 )
 
@@ -69,8 +70,12 @@ func (m *moogsoftOptions) config(t terminal) (cfg graze.Config, err error) {
 func readBackFlags(flags *pflag.FlagSet) func(t terminal, probeLAM bool) (*doctor.ReadBackOptions, error) {
 	m := moogsoftFlags(flags,
 		"--probe-lam then posts one event of severity 1 to each LAM, reads it back through the Graze API, compares and clears it")
-	wait := flags.Duration("moogsoft-wait", 30*time.Second,
-		"`DURATION` how long the event may take to show, up to 90s (default 30s)")
+	wait := new(30 * time.Second)
+	flags.Func("moogsoft-wait", "`DURATION` how long the event may take to show, up to 90s (default 30s)",
+		func(text string) (err error) {
+			*wait, err = typedtime.Length(text)
+			return err
+		})
 	return func(t terminal, probeLAM bool) (*doctor.ReadBackOptions, error) {
 		switch {
 		case m.url != "" && !probeLAM:

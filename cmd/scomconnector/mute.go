@@ -13,6 +13,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/typedtime"
 )
 
 func newMuteCommand() *cobra.Command {
@@ -84,7 +85,7 @@ func (f *muteFlags) define(flags *pflag.FlagSet) {
 			"no alert is muted unless --host, --alert, --object or --all is given too")
 	flags.Var(&f.length, "for", "`DURATION` how long, such as 90m, 8h, 2d, 1d12h or 1w")
 	flags.Var(&f.from, "from", "`TIME` when it begins, written as for --until; the default is now")
-	flags.Var(&f.until, "until", "`TIME` when it ends, instead of --for: "+muteTimeForms)
+	flags.Var(&f.until, "until", "`TIME` when it ends, instead of --for: "+typedtime.NextForms)
 	flags.Var(&f.atEnd, "at-end",
 		"`all|monitors` which of the held-back alerts a pager gets when the mute ends (default all)")
 	flags.StringVar(&f.comment, "comment", "", "`TEXT` why, for the other operators")
@@ -121,14 +122,14 @@ func (f *muteFlags) request(now time.Time) (request v1.MuteOrder, err error) {
 
 	start := now
 	if from != "" && !strings.EqualFold(strings.TrimSpace(from), "now") {
-		request.From, err = parseMuteTime(from, now)
+		request.From, err = typedtime.Next(from, now)
 		if err != nil {
 			return request, fmt.Errorf("--from %q: %w", clip(from, 60), err)
 		}
 		start = request.From.In(now.Location())
 	}
 	if until != "" {
-		request.Until, err = parseMuteTime(until, start)
+		request.Until, err = typedtime.Next(until, start)
 		if err != nil {
 			return request, fmt.Errorf("--until %q: %w", clip(until, 60), err)
 		}

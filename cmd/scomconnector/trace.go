@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/typedtime"
 )
 
 func newTraceCommand() *cobra.Command {
@@ -34,7 +35,7 @@ Exit code: 0 if the search ran, even if nothing matched.`,
 	flags := cmd.Flags()
 	all := flags.Bool("all", false, "explain every destination, and print every step with its time")
 	last := flags.String("last", "", "`SPAN` search only this much recent time: 30m, 6h, 7d")
-	from := flags.String("from", "", "`TIME` search from this time: "+v1.MomentForms)
+	from := flags.String("from", "", "`TIME` search from this time: "+typedtime.PastForms)
 	to := flags.String("to", "", "`TIME` search up to this time")
 	outcome := flags.String("what", "", "`OUTCOME` filter by one of the outcomes above")
 	return readCommand(cmd, func(t terminal, n *nodeClient, text string) error {
@@ -52,11 +53,11 @@ Exit code: 0 if the search ran, even if nothing matched.`,
 			if f.text == "" {
 				continue
 			}
-			at, err := v1.Moment(f.text, time.Now())
+			at, err := typedtime.Past(f.text, time.Now())
 			if err != nil {
 				return usageError{fmt.Errorf("--%s: %w", f.name, err)}
 			}
-			*f.at = at
+			*f.at = at.UTC()
 		}
 		if query.Text == "" && query.What == "" && query.From.IsZero() && query.To.IsZero() {
 			return usageError{fmt.Errorf(

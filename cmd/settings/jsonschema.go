@@ -195,7 +195,7 @@ func (k key) matching(form string) key {
 // These patterns use only the regular expression syntax that Go and JavaScript share.
 const (
 	numberForm    = `[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?`
-	durationForm  = numberForm + `|[-+]?((\d+\.?\d*|\.\d+)(ns|us|µs|ms|s|m|h))+`
+	durationForm  = numberForm + `|\+?((\d+\.?\d*|\.\d+) *[A-Za-zµ]+ *)+`
 	linkForm      = `|[hH][tT][tT][pP][sS]?://[^?#@/][^?#]*[?#]?`
 	referenceForm = `|(env|file|sealed|plain):.+`
 )

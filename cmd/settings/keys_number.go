@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/tailscale/hujson"
+
+	"scomconnector/poller/kit/typedtime"
 )
 
 // parseNumber parses a finite number, with or without quotes.
@@ -116,7 +118,7 @@ func durationKey(name string, target *time.Duration, unit, lo, hi time.Duration)
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		f, ok := parseNumber(v)
 		if !ok && v.Value.Kind() == '"' {
-			d, err := time.ParseDuration(trimmed(v.Value.(hujson.Literal).String()))
+			d, err := typedtime.Length(trimmed(v.Value.(hujson.Literal).String()))
 			f = inUnits(d)
 			ok = err == nil
 		}

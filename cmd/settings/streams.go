@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"scomconnector/poller/kit/lists"
+	"scomconnector/poller/kit/typedtime"
 	"scomconnector/publisher/normalise"
 )
 
@@ -59,7 +60,7 @@ func (c *Cluster) EventPipelines() []Destination {
 
 // parseEventStart validates the value of EventStart.
 func parseEventStart(s string) (text, problem string) {
-	if _, err := time.Parse(time.RFC3339, s); err != nil && s != "" {
+	if _, err := typedtime.Zoned(s); err != nil && s != "" {
 		return s, "is not a time with a time zone"
 	}
 	return s, ""
@@ -68,7 +69,7 @@ func parseEventStart(s string) (text, problem string) {
 // EventLookback returns how far back a new pipeline of events begins. ok is false if EventStart is
 // not set, so that FirstStart and InitialLookback decide.
 func (c *Cluster) EventLookback(now time.Time) (back time.Duration, ok bool) {
-	at, err := time.Parse(time.RFC3339, c.EventStart)
+	at, err := typedtime.Zoned(c.EventStart)
 	if err != nil {
 		return 0, false
 	}

@@ -13,6 +13,7 @@ import (
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/typedtime"
 )
 
 const (
@@ -35,7 +36,7 @@ type Query struct {
 var (
 	time24Pattern = regexp.MustCompile(`^([01]?\d|2[0-3]):[0-5]\d(:[0-5]\d)?$`)
 	time12Pattern = regexp.MustCompile(`(?i)^(\d\d?)((?::\d\d){0,2})([ap])\.?m\.?$`)
-	datePattern   = regexp.MustCompile(`^\d{4}-\d\d-\d\d([T_]\d?\d:\d\d(:\d\d)?)?$`)
+	datePattern   = regexp.MustCompile(`^\d{4}-\d\d-\d\d([T_]\d?\d:\d\d(:\d\d)?(?i:[ap]\.?m\.?)?)?$`)
 	// A time as alarms, the status and the log print it.
 	utcTimePattern = regexp.MustCompile(`(?i)(\d:\d\d(?: ?[ap]m)?)(?:\.\d+)?(?:Z| UTC)\b`)
 )
@@ -63,7 +64,7 @@ func ParseQuery(raw v1.TraceQuery, now time.Time, nodeZone *time.Location) (Quer
 			return query, err
 		case isTime && !query.from.IsZero():
 			return query, errors.New("it contains two times; give only one")
-		case isTime && len(word) == len(time.DateOnly) && datePattern.MatchString(word):
+		case isDateOnly(word):
 			query.from = at
 			query.to = at.AddDate(0, 0, 1)
 		case isTime:
@@ -157,38 +158,28 @@ func stripTitleSeparators(words []string) []string {
 // parseTime parses a word as a time in the reader's zone, and reports whether it is one. A time
 // without a date means its most recent occurrence.
 func (q *Query) parseTime(word string) (at time.Time, isTime bool, err error) {
+	typed := word
 	switch {
-	case time12Pattern.MatchString(word):
-		m := time12Pattern.FindStringSubmatch(word)
-		t, err := time.Parse("3:04:05PM", m[1]+(m[2] + ":00:00")[:len(":04:05")]+strings.ToUpper(m[3])+"M")
-		if err != nil {
-			return t, false, fmt.Errorf("%s is not a valid time: write it as 3:04 PM or 15:04", word)
-		}
-		return q.parseTime(t.Format(time.TimeOnly))
-	case time24Pattern.MatchString(word):
-		layout := "15:04"
-		if strings.Count(word, ":") == 2 {
-			layout += ":05"
-		}
-		t, err := time.Parse(layout, word)
-		if err != nil {
-			return t, false, fmt.Errorf("%s is not a valid time: write it as 15:04", word)
-		}
-		y, m, d := q.now.Date()
-		at = time.Date(y, m, d, t.Hour(), t.Minute(), t.Second(), 0, q.zone)
-		if at.After(q.now) {
-			at = at.AddDate(0, 0, -1)
-		}
-		return at, true, nil
-	case datePattern.MatchString(word):
-		for _, layout := range []string{"2006-01-02", "2006-01-02T15:04", "2006-01-02T15:04:05"} {
-			if at, err = time.ParseInLocation(layout, strings.ReplaceAll(word, "_", "T"), q.zone); err == nil {
-				return at, true, nil
-			}
-		}
-		return at, false, fmt.Errorf("%s is not a valid time: write it as 2006-01-02T15:04", word)
+	case isDateOnly(word):
+		typed += "T00:00"
+	case datePattern.MatchString(word), time12Pattern.MatchString(word), time24Pattern.MatchString(word):
+		typed = strings.NewReplacer("_", "T", ".", "").Replace(word)
+	case !typedtime.IsLocalDate(word):
+		return at, false, nil
 	}
-	return at, false, nil
+
+	at, err = typedtime.Past(typed, q.now)
+	switch {
+	case err == nil:
+		return at, true, nil
+	case typedtime.IsLocalDate(word):
+		return at, false, fmt.Errorf("%s: %w", word, err)
+	}
+	return at, false, fmt.Errorf("%s is not a valid time: write it as 3:04 PM, 15:04 or 2006-01-02T15:04", word)
+}
+
+func isDateOnly(word string) bool {
+	return len(word) == len(time.DateOnly) && datePattern.MatchString(word)
 }
 
 // recordedOutcomes maps each outcome that a search can select to the outcomes in the record.

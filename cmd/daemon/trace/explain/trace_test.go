@@ -102,6 +102,20 @@ func TestTimesWithAMAndPM(t *testing.T) {
 	}
 }
 
+func TestADateWithSlashesIsNoSearchWord(t *testing.T) {
+	now := time.Date(2027, 1, 8, 0, 0, 0, 0, time.UTC)
+	for _, text := range []string{"web01 1/5/2027 8:02:25 AM", "web01 05.01.2027, 08:02"} {
+		if _, err := ParseQuery(v1.TraceQuery{Text: text}, now, time.UTC); err == nil || !strings.Contains(err.Error(), "slashes or dots") {
+			t.Errorf("%s: got the error %v", text, err)
+		}
+	}
+
+	q, err := ParseQuery(v1.TraceQuery{Text: "10.1.27 2027-01-05 8:02:25 PM"}, now, time.UTC)
+	if got := q.from.Add(timeMargin).Format(time.DateTime); err != nil || got != "2027-01-05 20:02:25" || len(q.words) != 1 {
+		t.Errorf("a part of an address, with a date: got %s, %q, %v", got, q.words, err)
+	}
+}
+
 func TestATypedTimeFollowsDaylightSaving(t *testing.T) {
 	winter := time.Date(2026, 10, 25, 12, 0, 0, 0, time.UTC) // the clocks went back in the night
 	for text, want := range map[string]string{"2026-07-01T12:00": "07-01 10:00", "23:00": "10-24 21:00", "12:00": "10-25 11:00"} {

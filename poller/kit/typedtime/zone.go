@@ -1,4 +1,4 @@
-package main
+package typedtime
 
 import (
 	"fmt"
@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// typedZone is the zone that follows a typed time, or else this machine's zone.
+// typedZone is the zone that follows a typed time, or else the default zone.
 type typedZone struct {
 	location *time.Location
 
@@ -30,7 +30,7 @@ var regionOfAbbreviation = map[string]string{
 	"EET": "Europe/Helsinki", "EEST": "Europe/Helsinki",
 }
 
-// cutZone splits the zone off a time that is written in upper case. now is in this machine's zone.
+// cutZone splits the zone off a time that is written in upper case. now is in the default zone.
 func cutZone(text string, now time.Time) (rest string, zone typedZone, err error) {
 	if match := utcSuffix.FindStringSubmatch(text); match != nil {
 		return match[1], typedZone{location: time.UTC}, nil
