@@ -63,8 +63,8 @@ func TestTheFiltersMemoryForgetsWhatSCOMShowsNoLonger(t *testing.T) {
 			watches.sweep()
 			<-time.After(time.Minute)
 		}
-		if counted := p.Status().Filter.Filtered; len(watches.byAlert) > 300 || counted != 1000 {
-			t.Errorf("%d remembered, %d counted; want few, and all", len(watches.byAlert), counted)
+		if counted := p.Status().Filter.Filtered; len(watches.onlyFiltered) > 300 || counted != 1000 {
+			t.Errorf("%d remembered, %d counted; want few, and all", len(watches.onlyFiltered), counted)
 		}
 	})
 }

@@ -18,6 +18,7 @@ type Forecast struct {
 	mutes  muteView
 	// summaries counts the predicted alerts, so a storm among them is held back.
 	summaries *summary.Tracker
+	known     decide.Known // Predict reuses it, because a preview calls that for each alert and destination
 }
 
 // NewForecast returns the Forecast for a pipeline that continues progress, which it only reads. mutes
@@ -60,15 +61,19 @@ type Prediction struct {
 // Predict returns the prediction for one alert. inGroups is whether the alert belongs to one of the
 // SCOM groups that the pipeline is limited to.
 func (f *Forecast) Predict(a *alert.Alert, inGroups bool) Prediction {
-	known := decide.Known{Entry: f.entry(a.ID), MayBeOutsideGroups: !inGroups, DroppedByMute: f.mutes.dropsRuleAlert(a)}
-	a = f.policy.ReopenIfFailed(a, known, &f.times)
+	if a.Closed() {
+		return Prediction{}
+	}
+	known := &f.known
+	*known = decide.Known{Entry: f.entry(a.ID), MayBeOutsideGroups: !inGroups, DroppedByMute: f.mutes.dropsRuleAlert(a)}
+	a = f.policy.ReopenIfFailed(a, *known, &f.times)
 	if f.policy.IsEndState(a.ResolutionState) {
 		return Prediction{}
 	}
-	f.mutes.addInputs(a, &known)
-	decision, _ := f.policy.Decide(a, known, &f.times)
+	f.mutes.addInputs(a, known)
+	decision, _ := f.policy.Decide(a, *known, &f.times)
 	if f.summaries.Concerns(&known.Baseline) {
-		row := summary.Row{Alert: a, Known: &known, Committed: known.Last, Times: &f.times, Now: f.mutes.scomNow}
+		row := summary.Row{Alert: a, Known: known, Committed: known.Last, Times: &f.times, Now: f.mutes.scomNow}
 		decision, _ = f.summaries.Decide(row, decision)
 	}
 	return Prediction{

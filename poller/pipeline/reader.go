@@ -67,6 +67,8 @@ type reader struct {
 	maxClockLead time.Duration
 	hostStatus   *alert.HostStatus // state of SCOM's list of computers at the last poll; nil before the first
 
+	currentRow row // processRow reuses it, because every pipeline reads every alert
+
 	// State of the current run of failed polls, and of the current query.
 	retries retryState
 	query   queryState
@@ -83,7 +85,7 @@ func newReader(p *Pipeline, c *clock, f *inFlight, q *queue, g *gate) *reader {
 	}
 	r.batcher = &batcher{pipeline: p, log: r.log, inFlight: f, queue: q, gate: g}
 	r.capacity = capacity{pipeline: p, log: r.log, clock: c, inFlight: f}
-	r.watched = watched{pipeline: p, byAlert: map[alert.ID]*watch{}}
+	r.watched = newWatched(p)
 
 	cfg := p.cfg
 	pos := p.ledger.Position()

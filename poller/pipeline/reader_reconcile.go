@@ -59,17 +59,17 @@ type reconciler struct {
 // it queries by ID the sent alerts that were not among them.
 type reconcilePass struct {
 	startedAt        time.Time
-	sent             []alert.Version       // alerts that were open at the destination when the pass began
-	seen             map[alert.ID]struct{} // alerts that SCOM has returned as open
-	nextPart         int                   // index into reconciler.parts
-	missing          []alert.Version       // sent but not seen; still to be queried by ID
-	unqueried        []alert.Version       // missing alerts that are left to the next pass
-	absent           []alert.Version       // not returned by the query by ID either
-	idQuerySucceeded bool                  // at least one query by ID has succeeded
-	unqueryable      []alert.ID            // alerts for which the query by ID keeps failing
-	incomplete       bool                  // a part, or the remaining queries by ID, were skipped
-	groupMissing     bool                  // SCOM did not find one of the configured groups
-	needsAnother     bool                  // the next pass must follow at once
+	sentCount        int                        // alerts that were open at the destination when the pass began
+	unseen           map[alert.ID]alert.Version // those of them that SCOM has not returned as open so far
+	nextPart         int                        // index into reconciler.parts
+	missing          []alert.Version            // sent but not seen; still to be queried by ID
+	unqueried        []alert.Version            // missing alerts that are left to the next pass
+	absent           []alert.Version            // not returned by the query by ID either
+	idQuerySucceeded bool                       // at least one query by ID has succeeded
+	unqueryable      []alert.ID                 // alerts for which the query by ID keeps failing
+	incomplete       bool                       // a part, or the remaining queries by ID, were skipped
+	groupMissing     bool                       // SCOM did not find one of the configured groups
+	needsAnother     bool                       // the next pass must follow at once
 
 	gap      window.Span  // time range of the parts that were skipped since the last response
 	gapFault *alert.Fault // why they were skipped; nil if none were
@@ -227,7 +227,7 @@ func (c *reconciler) advance(
 	}
 	p := c.pass
 	if p.nextPart < len(c.parts) {
-		resp, took, err = query(ctx, c.parts[p.nextPart].Query(), func(row alert.Row) { p.seen[row.ID] = struct{}{} })
+		resp, took, err = query(ctx, c.parts[p.nextPart].Query(), func(row alert.Row) { delete(p.unseen, row.ID) })
 		if err == nil && !resp.Incomplete {
 			c.parts[p.nextPart].Rows = resp.Rows
 			p.groupMissing = p.groupMissing || resp.MissingGroups != ""
@@ -260,10 +260,11 @@ func (c *reconciler) beginPass() {
 		c.pipeline.workflows.ForgetMissingRules()
 	}
 	c.lastPassAt = time.Now()
-	c.pass = &reconcilePass{startedAt: c.lastPassAt, seen: make(map[alert.ID]struct{})}
+	c.pass = &reconcilePass{startedAt: c.lastPassAt, unseen: map[alert.ID]alert.Version{}}
 	for last := range c.pipeline.ledger.Open() {
-		c.pass.sent = append(c.pass.sent, last.Version)
+		c.pass.unseen[last.ID] = last.Version
 	}
+	c.pass.sentCount = len(c.pass.unseen)
 }
 
 // scheduleNext schedules the next query after the pause, and reports whether the pass has sent its
@@ -339,8 +340,8 @@ func (c *reconciler) finishPart() {
 	if p.nextPart < len(c.parts) {
 		return
 	}
-	for _, v := range p.sent {
-		if _, ok := p.seen[v.ID]; !ok && c.vanished.isCurrent(v) {
+	for _, v := range p.unseen {
+		if c.vanished.isCurrent(v) {
 			p.missing = append(p.missing, v)
 		}
 	}

@@ -32,7 +32,8 @@ type row struct {
 func (r *reader) processRow(ctx context.Context, a *alert.Alert) (err error) {
 	r.watched.edit(a.ID, func(w *watch) {
 		w.seenAt = alert.MillisOf(r.query.start)
-		err = r.handleRow(ctx, &row{Alert: a, watch: w})
+		r.currentRow = row{Alert: a, watch: w}
+		err = r.handleRow(ctx, &r.currentRow)
 	})
 	if r.newBaselines.ids != nil {
 		r.commitBaselinesIfMany(ctx)

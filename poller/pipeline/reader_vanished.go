@@ -162,12 +162,12 @@ func (c *vanishedTracker) selectForClosing(p *reconcilePass) []alert.Version {
 			unconfirmed++
 		}
 	}
-	needsConfirmation := c.inheritedCount != 0 || tooManyVanished(unconfirmed, len(p.sent))
+	needsConfirmation := c.inheritedCount != 0 || tooManyVanished(unconfirmed, p.sentCount)
 	if unconfirmed == 0 || !needsConfirmation {
 		unconfirmed = 0
 		c.inheritedCount = 0
 	}
-	anyWaits := c.reportUnconfirmed(unconfirmed, len(p.sent))
+	anyWaits := c.reportUnconfirmed(unconfirmed, p.sentCount)
 	return slices.DeleteFunc(gone, func(v alert.Version) bool {
 		awaitsConfirmation := anyWaits && c.confirmed[v.ID] != v
 		return awaitsConfirmation || c.hasManualCloseNotice(v)

@@ -63,6 +63,11 @@ func (w *watch) isOptional() bool {
 	return hasContent && !w.isNeeded()
 }
 
+// isOnlyFiltered reports whether the watch says no more than that the Filter has excluded the alert.
+func (w *watch) isOnlyFiltered() bool { return *w == filteredWatch(w.seenAt) }
+
+func filteredWatch(seenAt alert.Millis) watch { return watch{seenAt: seenAt, filtered: true} }
+
 // sentOrZero returns a copy of w.sent, for reading.
 func (w *watch) sentOrZero() sentAlert {
 	if w.sent == nil {
@@ -79,19 +84,29 @@ func (w *watch) ensureSent() *sentAlert {
 	return w.sent
 }
 
-// watched holds the reader's watches. It is the reader's only map by alert: the lists of rereads,
-// lookups and reminders point into it. A watch is changed only through edit, which keeps the counts.
+// watched holds the reader's watches, which are its only memory by alert: the lists of rereads,
+// lookups and reminders point to them. A watch is changed only through edit, which keeps the counts.
 type watched struct {
-	pipeline      *Pipeline
-	byAlert       map[alert.ID]*watch
+	pipeline *Pipeline
+	byAlert  map[alert.ID]*watch
+	// onlyFiltered has the seenAt of each watch that isOnlyFiltered, in place of the watch. With many
+	// teams, nearly all watches are of this kind, and the garbage collector skips a map without pointers.
+	onlyFiltered  map[alert.ID]alert.Millis
 	spare         *watch // an empty watch; most rows leave it empty, and so allocate nothing
 	optionalCount int
 	identityBytes int
 	sweptAt       time.Time
 }
 
+func newWatched(p *Pipeline) watched {
+	return watched{pipeline: p, byAlert: map[alert.ID]*watch{}, onlyFiltered: map[alert.ID]alert.Millis{}}
+}
+
 // get returns a copy of the alert's watch, or the zero value.
 func (ws *watched) get(id alert.ID) watch {
+	if seenAt, known := ws.onlyFiltered[id]; known {
+		return filteredWatch(seenAt)
+	}
 	if w := ws.byAlert[id]; w != nil {
 		return *w
 	}
@@ -101,24 +116,39 @@ func (ws *watched) get(id alert.ID) watch {
 // edit calls change with the alert's watch, which may be empty, and keeps the watch unless it is
 // empty afterwards.
 func (ws *watched) edit(id alert.ID, change func(*watch)) {
-	w, known := ws.byAlert[id]
-	if !known {
+	w, wasWhole := ws.byAlert[id]
+	wasOnlyFiltered := false
+	if !wasWhole {
 		w = ws.takeSpare()
+		w.seenAt, wasOnlyFiltered = ws.onlyFiltered[id]
+		w.filtered = wasOnlyFiltered
 	}
 	before := w.counts()
 	change(w)
 
-	fits := known || !ws.isFull()
+	fits := wasWhole || wasOnlyFiltered || !ws.isFull()
 	keeps := w.isNeeded() || fits && w.isOptional()
 	if !keeps {
 		*w = watch{}
-		ws.spare = w
 	}
 	ws.recount(id, before, w.counts())
-	if keeps && !known {
+
+	isOnlyFiltered := w.isOnlyFiltered()
+	if isOnlyFiltered {
+		ws.onlyFiltered[id] = w.seenAt
+	} else if wasOnlyFiltered {
+		delete(ws.onlyFiltered, id)
+	}
+
+	isWhole := keeps && !isOnlyFiltered
+	if isWhole && !wasWhole {
 		ws.byAlert[id] = w
-	} else if known && !keeps {
+	} else if wasWhole && !isWhole {
 		delete(ws.byAlert, id)
+	}
+	if !isWhole {
+		*w = watch{}
+		ws.spare = w
 	}
 }
 
@@ -201,12 +231,27 @@ func (ws *watched) sweep() {
 	ws.sweptAt = time.Now()
 	oldest := alert.MillisOf(ws.sweptAt.Add(-sweepInterval - 3*ws.pipeline.cfg.ReconcileInterval))
 	for id, w := range ws.byAlert {
-		if w.seenAt >= oldest || ws.pipeline.ledger.Entry(id).Last.MayBeOpen() {
-			continue
+		if w.seenAt < oldest {
+			ws.forgetUnlessOpen(id)
 		}
+	}
+	for id, seenAt := range ws.onlyFiltered {
+		if seenAt < oldest {
+			ws.forgetUnlessOpen(id)
+		}
+	}
+}
+
+// forgetUnlessOpen reduces the alert's watch to its pending work, unless the destination may have the
+// alert open.
+func (ws *watched) forgetUnlessOpen(id alert.ID) {
+	if ws.pipeline.ledger.Entry(id).Last.MayBeOpen() {
+		return
+	}
+	ws.edit(id, func(w *watch) {
 		if w.filtered { // the status counts it since the pipeline's start, so make up for what edit subtracts
 			ws.pipeline.live.filtered.Add(1)
 		}
-		ws.edit(id, func(w *watch) { *w = watch{reread: w.reread, lookup: w.lookup, baseline: w.baseline} })
-	}
+		*w = watch{reread: w.reread, lookup: w.lookup, baseline: w.baseline}
+	})
 }
