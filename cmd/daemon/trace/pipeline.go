@@ -20,6 +20,9 @@ type PipelineRecorder struct {
 	recorder        *Recorder
 	pipeline        string
 	settingsVersion atomic.Uint64
+	// filterVersion is the version of the settings that the pipeline started with. Later versions have
+	// the same Filter, because another Filter starts another pipeline.
+	filterVersion uint64
 	// carriesEvents is true for a pipeline of SCOM's events. The history does not count those,
 	// since a day's backlog of events is not late.
 	carriesEvents bool
@@ -37,6 +40,7 @@ func (r *Recorder) ForPipeline(d settings.Destination, version uint64) *Pipeline
 		pipeline:      d.Pipeline(),
 		carriesEvents: d.Stream == settings.StreamEvents,
 		createdAt:     time.Now(),
+		filterVersion: version,
 	}
 	p.SetSettingsVersion(version)
 	return p
@@ -133,11 +137,11 @@ func (p *PipelineRecorder) inFirstRead(c *alert.Change) bool {
 }
 
 // RecordFiltered records that the Filter excludes an alert. It normally writes one entry for each
-// change and version of the settings.
+// change and filterVersion.
 func (p *PipelineRecorder) RecordFiltered(
 	a *alert.Alert, failedConditions func(*alert.Alert) []normalise.FailedCondition,
 ) {
-	if !p.recorder.cache.MarkSeen(a.Version(), alert.OutcomeFiltered, p.pipeline, p.settingsVersion.Load()) {
+	if !p.recorder.cache.MarkSeen(a.Version(), alert.OutcomeFiltered, p.pipeline, p.filterVersion) {
 		return
 	}
 
