@@ -1,7 +1,6 @@
 package settings
 
 import (
-	"bytes"
 	"errors"
 	"sync"
 
@@ -15,11 +14,10 @@ type Current struct {
 	dir   string         // node.json's folder, the base of relative paths
 	onNew func(*Cluster) // called with each version that AtVersion parses, while mu is held
 
-	mu      sync.Mutex // guards the fields below
-	cfg     *Cluster   // the most recently parsed version
-	version uint64
-	text    []byte
-	parsed  map[uint64]func() *Cluster // lazy parsers of the stored versions, by the checksum of their text
+	mu     sync.Mutex                 // guards the fields below
+	cfg    *Cluster                   // the most recently parsed version
+	sum    state.ConfigSum            // identifies that version
+	parsed map[uint64]func() *Cluster // lazy parsers of the stored versions, by the checksum of their text
 }
 
 // NewCurrent returns a Current for the settings in st. dir is the folder of node.json. onNew is
@@ -33,14 +31,14 @@ func (s *Current) AtVersion(version uint64) (*Cluster, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
+	// Compare the checksum too: a node that has rejoined a cluster with a diverged log may find a
+	// different text under the same version number.
+	if s.cfg != nil && s.sum.Version == version && s.sum == s.state.ConfigSum() {
+		return s.cfg, nil
+	}
 	c := s.state.Config()
 	if c.Version != version {
 		return nil, errors.New("the settings have just changed")
-	}
-	// Compare the text too: a node that has rejoined a cluster with a diverged log may find a
-	// different text under the same version number.
-	if s.cfg != nil && s.version == version && bytes.Equal(s.text, c.Text) {
-		return s.cfg, nil
 	}
 
 	cfg, faults := ParseCluster(InUseName, c.Text, Options{Dir: s.dir})
@@ -48,8 +46,7 @@ func (s *Current) AtVersion(version uint64) (*Cluster, error) {
 		return nil, err
 	}
 	s.cfg = cfg
-	s.version = version
-	s.text = c.Text
+	s.sum = state.ConfigSum{Version: version, Sum: c.Sum()}
 	s.onNew(cfg)
 	return cfg, nil
 }

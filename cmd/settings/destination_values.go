@@ -109,6 +109,9 @@ func (e *DestinationEntry) unresolved(stream string) publisher.Entry {
 	}
 	for _, k := range typeNamed(e.Type).Keys {
 		v := e.value(k)
+		if !v.isSet() && v.text == "" && v.statuses == nil { // as most keys are; each status asks for the traits
+			continue
+		}
 		value := publisher.Value{Text: v.text, Statuses: v.statuses, IsSet: v.isSet()}
 		if k.Form == publisher.FormSecrets {
 			value.Members = map[string]string{}

@@ -108,8 +108,9 @@ func (h History) Lineage() (renames []Rename, added map[string]Version) {
 			}
 		}
 
+		configured := version.Settings().pipelinesByName()
 		for j, p := range stored {
-			if _, inSettings := version.Settings().pipeline(p.Name); inSettings {
+			if _, inSettings := configured[p.Name]; inSettings {
 				stored[j].RemovedAt = time.Time{}
 			} else if p.RemovedAt.IsZero() {
 				stored[j].RemovedAt = version.At

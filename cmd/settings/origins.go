@@ -47,6 +47,7 @@ func (h History) Origins(stored []state.PipelineInfo) Origins {
 	}
 
 	var unmatched []Destination
+	previous := h.settingsAt(1).pipelinesByName()
 	for _, d := range h[0].Settings().Pipelines() {
 		p := findStored(stored, d.Pipeline())
 		// A pipeline that has neither a cursor nor sent alerts may exist only because a rejoined
@@ -54,7 +55,7 @@ func (h History) Origins(stored []state.PipelineInfo) Origins {
 		// pipeline.
 		hasData := p.Started || p.Remembered > 0
 		isEstablished := !h.isRemoved(p) && hasData
-		if before, had := h.settingsAt(1).pipeline(p.Name); had && !h.isRemoved(p) {
+		if before, had := previous[p.Name]; had && !h.isRemoved(p) {
 			origins.ByPipeline[p.Name] = Origin{Pipeline: p.Name, Destination: before, LastSettings: h.settingsAt(1)}
 		} else if isEstablished {
 			origins.ByPipeline[p.Name] = Origin{Pipeline: p.Name, Destination: d, LastSettings: h.settingsAt(0)}
@@ -117,11 +118,12 @@ func (h History) matchRemoved(appeared []Destination, removed []Origin, into map
 		mayBeRename := d.PreviousName != "" || r.removedIn == h[0].Number
 		return mayBeRename && !strings.Contains(r.Pipeline, displacedSeparator) && renamed(d, r)
 	}
+	previous := h.settingsAt(1).pipelinesByName()
 	// A destination that the previous version also has is listed in appeared until its first poll.
 	// It does not compete with an added destination.
 	competes := func(other, d Destination) bool {
-		_, otherStays := h.settingsAt(1).pipeline(other.Pipeline())
-		_, stays := h.settingsAt(1).pipeline(d.Pipeline())
+		_, otherStays := previous[other.Pipeline()]
+		_, stays := previous[d.Pipeline()]
 		mayCompete := stays || !otherStays
 		return other.Name != d.Name && mayCompete
 	}
@@ -166,8 +168,9 @@ func (h History) isRemoved(p state.PipelineInfo) bool {
 // removedPipelines returns the stored pipelines that some version has removed, most recently
 // removed first.
 func (h History) removedPipelines(stored []state.PipelineInfo) (all []Origin) {
+	configured := h.settingsAt(0).pipelinesByName()
 	for _, p := range stored {
-		if _, inSettings := h.settingsAt(0).pipeline(p.Name); !inSettings || h.isRemoved(p) {
+		if _, inSettings := configured[p.Name]; !inSettings || h.isRemoved(p) {
 			all = append(all, h.originOfRemoved(p))
 		}
 	}

@@ -43,9 +43,18 @@ func (c *Cluster) Pipelines() []Destination {
 	return out
 }
 
-// pipeline returns the destination whose pipeline has this name.
+// pipeline returns the destination whose pipeline has this name. It builds all destinations, so a loop
+// over them uses pipelinesByName.
 func (c *Cluster) pipeline(name string) (Destination, bool) {
 	return lists.Find(c.Pipelines(), func(d Destination) bool { return d.Pipeline() == name })
+}
+
+func (c *Cluster) pipelinesByName() map[string]Destination {
+	byName := map[string]Destination{}
+	for _, d := range c.Pipelines() {
+		byName[d.Pipeline()] = d
+	}
+	return byName
 }
 
 // AlertPipelines returns the Pipelines that carry alerts.

@@ -64,6 +64,9 @@ func ServerCertificateAlarms(servers []ServerCertificate, raised []string, now t
 	open := lists.Filter(raised, func(kind string) bool { return strings.HasPrefix(kind, serverCertKindPrefix) })
 	staysOpen := map[string]bool{}
 	for _, s := range servers {
+		if len(open) == 0 && !s.ExpiresSoon(now) {
+			continue
+		}
 		name := strings.ReplaceAll(s.Server, " ", "-")
 		warning := kindWithName(serverCertKindPrefix, name)
 		urgent := kindWithName(urgentCertKindPrefix, name)
