@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -278,6 +279,16 @@ func (n *Normaliser) AppendSelfEvent(dst []byte, self alert.SelfEvent) ([]byte, 
 		n.applyToSelfEvent(&e, self)
 	}
 	return n.appendBounded(dst, &e)
+}
+
+// MakesSameEventsAs reports whether both are sure to make the same event of each alert. That is not
+// sure with a Mapping, whose expressions may fail.
+func (n *Normaliser) MakesSameEventsAs(other *Normaliser) bool {
+	cfg := n.cfg
+	cfg.Filter = other.cfg.Filter
+	cfg.GlobalFilter = other.cfg.GlobalFilter
+	cfg.Computers = other.cfg.Computers
+	return len(cfg.Mapping) == 0 && reflect.DeepEqual(cfg, other.cfg)
 }
 
 // ErrorCount returns how many evaluations of expressions have failed at run time.

@@ -46,6 +46,7 @@ type Trial struct {
 	name              string
 	terms             vocabulary
 	current, proposed *normalise.Normaliser // current is nil for a new destination
+	makesSameEvents   bool                  // see Normaliser.MakesSameEventsAs
 	result            v1.SimulatedDestination
 	reasons           map[string]*v1.SimulatedReason // by the condition of the proposed Filter that excludes alerts
 	fields            map[string]*v1.SimulatedField  // the event fields that change, by path
@@ -92,6 +93,7 @@ func NewTrial(name string, current, proposed *normalise.Normaliser) *Trial {
 		terms:            alertTerms,
 		current:          current,
 		proposed:         proposed,
+		makesSameEvents:  current != nil && current.MakesSameEventsAs(proposed),
 		policy:           decide.Policy{Filter: proposed},
 		reasons:          map[string]*v1.SimulatedReason{},
 		fields:           map[string]*v1.SimulatedField{},
@@ -265,7 +267,7 @@ func (d *Trial) countExclusion(a *alert.Alert) {
 // ChangesEvent reports whether the proposed settings give the alert a different event. It returns
 // false for a new destination, and if either event cannot be built.
 func (d *Trial) ChangesEvent(a *alert.Alert) bool {
-	if d.current == nil {
+	if d.current == nil || d.makesSameEvents {
 		return false
 	}
 	var err [2]error
