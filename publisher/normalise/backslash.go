@@ -21,9 +21,6 @@ var (
 	// escapeAfterWord matches \t, \n or \r directly after a word, as in CONTOSO\t.smith. That makes
 	// sense only in a multi-line text.
 	escapeAfterWord = regexp.MustCompile(`[^\\]\w(\\[tnr])`)
-	// windowsNameInPattern matches a drive, or a name in capitals, that is followed by one backslash
-	// and a word, as in D:\data or CONTOSO\svc.
-	windowsNameInPattern = regexp.MustCompile(`(?:\b[A-Za-z]:|[A-Z][A-Z0-9]+)(\\[A-Za-z])[A-Za-z]+`)
 	// singleBackslashes leaves only the backslashes that begin an escape sequence. It removes
 	// doubled backslashes, and restores the sequences that the JSON decoder has turned into control
 	// characters.
@@ -59,27 +56,6 @@ func backslashWarnings(source string, root *ast.Node, uses []string) []string {
 		}
 	})
 	return slices.Compact(warnings)
-}
-
-// patternBackslashGuesses warns of regular expressions in which the backslash of a Windows name
-// begins an escape sequence. They are guesses, because SQL\sServer looks the same.
-func patternBackslashGuesses(root *ast.Node) []string {
-	var guesses []string
-	walk(root, func(node *ast.Node) {
-		match, isBinary := (*node).(*ast.BinaryNode)
-		if !isBinary || match.Operator != "matches" {
-			return
-		}
-		pattern, isConstant := match.Right.(*ast.StringNode)
-		if !isConstant {
-			return
-		}
-		if found := windowsNameInPattern.FindStringSubmatch(pattern.Value); found != nil {
-			guesses = append(guesses, fmt.Sprintf("in %s, matches does not read %s as a backslash and a letter: %s",
-				found[0], found[1], patternBackslashHint))
-		}
-	})
-	return slices.Compact(guesses)
 }
 
 // searchOperands returns the operands that a node compares or searches for, and the elements of

@@ -357,8 +357,7 @@ func (c *comparisonRewriter) checkUnlikelyTexts(field string, comparison *ast.Bi
 
 	if len(patterns) > 0 {
 		c.guesses = append(c.guesses,
-			fmt.Sprintf(
-				"* and %% are not wildcards in %s: leave them out and use contains, startsWith or endsWith, or use matches",
+			fmt.Sprintf("* and %% are not wildcards in %s: leave them out and use contains, startsWith or endsWith",
 				strings.Join(patterns, ", ")))
 	}
 	if len(shortNames) > 0 {

@@ -30,7 +30,7 @@ const (
 // expression is a compiled expression from the settings, with the results of its analysis.
 type expression struct {
 	program   *vm.Program
-	neverTrue []error  // comparisons that can never be true
+	neverTrue []error  // comparisons that can never be true, or never mean what was typed
 	warnings  []string // probable mistakes
 	guesses   []string // warnings that depend on the site's alerts; see Warning.Guess
 	uses      []string // the names that it uses; fields of the event appear as event.NAME
@@ -158,9 +158,9 @@ func (l *language) inspect(text string, knownNames []string) (*expression, ast.N
 	comparisons := &comparisonRewriter{fieldKinds: l.fieldKinds()}
 	ast.Walk(&tree.Node, comparisons)
 	return &expression{
-		neverTrue:         comparisons.neverTrue,
+		neverTrue:         append(comparisons.neverTrue, patternMistakes(&tree.Node)...),
 		warnings:          append(warnings, comparisons.warnings...),
-		guesses:           append(comparisons.guesses, patternBackslashGuesses(&tree.Node)...),
+		guesses:           comparisons.guesses,
 		shortHostWarnings: comparisons.shortHostWarnings,
 		uses:              uses,
 		usesWholeEvent:    usage.usesWholeEvent(),
