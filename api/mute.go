@@ -11,7 +11,8 @@ import (
 // Errors of Actions.Mute, EndMute and PreviewMute.
 var (
 	// ErrInvalidMute means that the mute cannot be created. The wrapping error gives the reason.
-	ErrInvalidMute = newStatusError(http.StatusUnprocessableEntity, "nothing was muted", "fix the problem named above")
+	ErrInvalidMute = newStatusError(http.StatusUnprocessableEntity, "nothing was muted",
+		"correct this, and mute again; scomconnector mute --help says what a mute can select")
 	// ErrMuteNotFound means that no mute has the ID, which the wrapping error names.
 	ErrMuteNotFound = newStatusError(http.StatusNotFound, "there is no such mute",
 		"scomconnector mute list and /api/v1/mutes list the mutes")

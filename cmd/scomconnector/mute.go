@@ -18,8 +18,9 @@ import (
 
 func newMuteCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "mute",
-		Short: "keep a server's alerts, or one alert, from being sent for a while",
+		Use:        "mute",
+		SuggestFor: []string{"silence"},
+		Short:      "keep a server's alerts, or one alert, from being sent for a while",
 		Long: `A muted alert is not sent. When a mute ends, the open alerts that it held back are sent. With --at-end
 monitors, a rule that failed during the mute pages only at its next failure. An alert that was sent before is still
 updated and closed, but a rule's repeats of it are dropped.

@@ -25,6 +25,9 @@ func TestWithoutALAMTheFilesAreValidAndHoldOnlyKeysInUse(t *testing.T) {
 	if _, faults := settings.ParseCluster("f", []byte(text), settings.Options{}); len(faults) > 0 {
 		t.Error(faults)
 	}
+	if n := strings.Count(out.String(), " secret keygen\n"); n != 2 {
+		t.Errorf("destination add needs a key on Primary and Secondary, but %d nodes are told to make one:\n%s", n, &out)
+	}
 	if !strings.Contains(out.String(), " destination add TYPE\n") {
 		t.Errorf("the next step is not named:\n%s", &out)
 	}
