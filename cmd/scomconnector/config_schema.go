@@ -15,8 +15,9 @@ func newConfigSchemaCommand() *cobra.Command {
 		Use:   "schema [FILE]",
 		Short: "print a JSON Schema for editors",
 		Long: `Prints a JSON Schema with which editors complete and check the keys. FILE is node.json, or by default
-SCOMConnectorConfig.json. Name the schema in the editor's settings: the files take no "$schema" key. No running node
-is needed.`,
+SCOMConnectorConfig.json. To use the schema, save it beside that file, and begin the file with
+"$schema": "./settings.schema.json". The connector ignores that key. No running node is needed.`,
+		Example: `  scomconnector config schema --out settings.schema.json`,
 	}
 	out := cmd.Flags().String("out", "",
 		"`FILE` where to write the schema, instead of standard output; an existing file is not overwritten")

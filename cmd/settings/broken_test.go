@@ -126,10 +126,7 @@ var brokenNodes = []broken{
 		`node.json:1: Members: is missing (accepted: a list of 1 to 3 objects: [ {...} ])`,
 	}},
 	{"", `"NodeId": "x",`, []string{
-		`node.json:12: NodeId: unknown key; the nearest known key is NodeID`,
-	}},
-	{"", `"nodeid": "x",`, []string{
-		`node.json:12: nodeid: unknown key; the nearest known key is NodeID`,
+		`node.json:12: NodeID: appears twice, first on line 2: remove one`,
 	}},
 	{"", `"Meber": [],`, []string{
 		`node.json:12: Meber: unknown key; the nearest known key is Members`,
@@ -284,8 +281,8 @@ var brokenNodes = []broken{
 		{"NodeID": "primary", "Role": "Primary", "ClusterAddress": "127.0.0.1:8086"},
 		{"NodeID": "secondary", "Role": "Secondary", "ClusterAddress": "127.0.0.1:8088"},
 		{"NodeID": "witness", "Role": "Witness", "ClusterAddress": "127.0.0.1:8090"},
-	]`, `{}`, []string{
-		`node.json:7: Members: must be a list, not an object (accepted: a list of 1 to 3 objects: [ {...} ])`,
+	]`, `"[primary]"`, []string{
+		`node.json:7: Members: must be a list, not text (accepted: a list of 1 to 3 objects: [ {...} ])`,
 	}},
 	{`[
 		{"NodeID": "primary", "Role": "Primary", "ClusterAddress": "127.0.0.1:8086"},

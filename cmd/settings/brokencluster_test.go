@@ -21,9 +21,6 @@ func TestBrokenClusterFilesAreToldExactly(t *testing.T) {
 }
 
 var brokenClusters = []broken{
-	{"", `"$schema": "settings.schema.json"`, []string{
-		`SCC.json:8: $schema: is not accepted: name the schema in the editor's settings instead, see docs/settings.md`,
-	}},
 	{`"MoogUrl"`, `"Filter": "true", "MoogUrl"`, []string{
 		`SCC.json:6: MoogServers[0].Filter: belongs in the outermost brackets, not here`,
 	}},
@@ -36,8 +33,8 @@ var brokenClusters = []broken{
 	{"all", `{}`, []string{
 		`SCC.json:1: ScomServers: is missing (accepted: a list of 1 to 16 objects: [ {...} ])`,
 	}},
-	{`"ScomAddressHost": "scom1"`, `"SCOMAddressHost": "scom1"`, []string{
-		`SCC.json:3: ScomServers[0].SCOMAddressHost: unknown key; the nearest known key is ScomAddressHost`,
+	{`"ScomAddressHost": "scom1"`, `"ScomAdressHost": "scom1"`, []string{
+		`SCC.json:3: ScomServers[0].ScomAdressHost: unknown key; the nearest known key is ScomAddressHost`,
 		`SCC.json:3: ScomServers[0]: needs a ScomAddressHost or a Url`,
 	}},
 	{`"ScomAddressHost": "scom1"`, `"ScomAddressHost": ""`, []string{

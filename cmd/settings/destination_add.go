@@ -144,7 +144,7 @@ func (n *EntryBuilder) AcceptsKey(path string) bool {
 // IsList reports whether a key takes a list.
 func (n *EntryBuilder) IsList(name string) bool {
 	k, known := findKey(n.keys, name)
-	return known && k.schema().Items != nil
+	return known && k.takesList()
 }
 
 // IsSecret reports whether a key, such as ApiKey or Headers.X-Key, holds a secret.

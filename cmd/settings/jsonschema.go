@@ -12,9 +12,9 @@ import (
 	"scomconnector/publisher/types"
 )
 
-// jsonSchema is a JSON Schema of draft 7, which editors widely support. It accepts everything that
-// the program accepts, and more: it does not check rules between keys, expressions, or the range of
-// a number in quotes.
+// jsonSchema is a JSON Schema of draft 7, which editors widely support. It accepts every file that
+// the program accepts and that respell leaves unchanged, and more: it does not check rules between keys,
+// expressions, or the range of a number in quotes.
 type jsonSchema struct {
 	Schema      string   `json:"$schema,omitempty"`
 	Title       string   `json:"title,omitempty"`
@@ -69,7 +69,11 @@ func ClusterSchema() []byte {
 	return s.encodeDocument(ClusterFileName)
 }
 
+// schemaKey is the key by which a file names its schema to editors. The program ignores it.
+const schemaKey = "$schema"
+
 func (s *jsonSchema) encodeDocument(file string) []byte {
+	s.Properties[schemaKey] = &jsonSchema{Type: []string{"string"}, Description: "the path of this schema, for editors"}
 	s.Schema = "http://json-schema.org/draft-07/schema#"
 	s.Title = file + " of scomconnector"
 	s.AllowComments = true

@@ -67,7 +67,7 @@ func expressionMapKey(name string, target *map[string]string) key {
 // intMapKey specifies an object of integers from lo to hi, which override the defaults in target.
 // If words is not empty, the object may have no other members.
 func intMapKey(name string, target *map[string]int, lo, hi int, words ...string) key {
-	k := key{name: name, accepted: fmt.Sprintf("an object of numbers from %d to %d", lo, hi)}
+	k := key{name: name, accepted: fmt.Sprintf("an object of numbers from %d to %d", lo, hi), memberWords: words}
 	if len(words) > 0 {
 		k.accepted += " for " + strings.Join(words, ", ")
 	}

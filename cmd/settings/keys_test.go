@@ -380,7 +380,7 @@ func TestAFileOfWindowsEditorsIsRead(t *testing.T) {
 	if _, faults := ParseCluster("f", []byte(text), Options{}); len(faults) > 0 {
 		t.Error(faults)
 	}
-	broken := strings.Replace(text, "\"UserId\"", "\"Userid\"", 1)
+	broken := strings.Replace(text, "\"UserId\"", "\"Usrid\"", 1)
 	_, faults := ParseCluster("f", []byte(broken), Options{})
 	if len(faults) == 0 || faults[0].Line != 3 {
 		t.Errorf("got %v, want a fault on line 3", faults)

@@ -177,7 +177,7 @@ var plainInComment = regexp.MustCompile(`(\PL)plain:(?:[^"\r\n*]|\*+[^/*"\r\n])*
 // such a match, including the colon after a key's name.
 var (
 	secretInComment = sync.OnceValue(func() *regexp.Regexp {
-		return regexp.MustCompile(`"(?:` + strings.Join(SecretKeys(),
+		return regexp.MustCompile(`"(?i:` + strings.Join(SecretKeys(),
 			"|") + `)"\s*:\s*(?:"(?:[^"\\\r\n]|\\.)*"|\{[^{}]*\}|\[[^\[\]]*\])`)
 	})
 	textInComment = regexp.MustCompile(`"(?:[^"\\\r\n]|\\.)*"(?:\s*:)?`)

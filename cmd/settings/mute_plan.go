@@ -116,7 +116,7 @@ func (c *Cluster) warnOfPeriods(r *reader, plan MutePlan) {
 }
 
 // reversedZone matches the zones whose sign is the opposite of the usual one.
-var reversedZone = regexp.MustCompile(`^Etc/GMT([+-])([1-9]\d?)$`)
+var reversedZone = regexp.MustCompile(`(?i)^Etc/GMT([+-])([1-9]\d?)$`)
 
 func warnOfReversedZone(r *reader, path, zone string) {
 	match := reversedZone.FindStringSubmatch(zone)

@@ -27,14 +27,14 @@ func TestAWindowIsRefusedWithItsCause(t *testing.T) {
 		times + `, "Destination": "pager"`:      `"pager" is not a destination of alerts: choose default`,
 		times + `, "Destination": "my pager"`:   "cannot be used as a name",
 
-		`"Days": "Mo-Fr", "Hours": "08:00-18:00", "TimeZone": "UTC"` + host:   `"Mo-Fr" is not a day of the week`,
-		`"Days": "", "Hours": "08:00-18:00", "TimeZone": "UTC"` + host:        "is empty",
-		`"Days": "Mon", "Hours": "8-18", "TimeZone": "UTC"` + host:            "24-hour clock",
-		`"Days": "Mon", "Hours": "08:00-18:00", "TimeZone": "CET"` + host:     "Europe/Berlin",
-		`"Days": "Mon", "Hours": "08:00-18:00", "TimeZone": "utc"` + host:     "IANA name in its own letter case",
-		`"Days": "Mon", "Hours": "08:00-18:00", "TimeZone": "UTC+1"` + host:   "is an offset",
-		`"Days": "Mon", "Hours": "08:00-18:00"` + host:                        "TimeZone",
-		`"Days": "Mon-Sun", "Hours": "00:00-24:00", "TimeZone": "UTC"` + host: "never ends",
+		`"Days": "Mo-Fr", "Hours": "08:00-18:00", "TimeZone": "UTC"` + host:                   `"Mo-Fr" is not a day of the week`,
+		`"Days": "", "Hours": "08:00-18:00", "TimeZone": "UTC"` + host:                        "is empty",
+		`"Days": "Mon", "Hours": "8-18", "TimeZone": "UTC"` + host:                            "24-hour clock",
+		`"Days": "Mon", "Hours": "08:00-18:00", "TimeZone": "CET"` + host:                     "Europe/Berlin",
+		`"Days": "Mon", "Hours": "08:00-18:00", "TimeZone": "W. Europe Standard Time"` + host: "write its IANA name, Europe/Berlin",
+		`"Days": "Mon", "Hours": "08:00-18:00", "TimeZone": "UTC+1"` + host:                   "is an offset",
+		`"Days": "Mon", "Hours": "08:00-18:00"` + host:                                        "TimeZone",
+		`"Days": "Mon-Sun", "Hours": "00:00-24:00", "TimeZone": "UTC"` + host:                 "never ends",
 	} {
 		c, faults := ParseCluster("f", []byte(with(`"MuteWindows": [{`+window+`}]`)), Options{})
 		switch {

@@ -27,9 +27,10 @@ type key struct {
 	unit        string // the unit of a duration that is written as a number
 	required    bool
 	isSecret    bool
-	isSecretMap bool  // the value is an object of secrets, with freely chosen member names
-	sub         []key // the keys of an object, or of each element of a list
-	list        bool  // true if the value is a list of objects
+	isSecretMap bool     // the value is an object of secrets, with freely chosen member names
+	sub         []key    // the keys of an object, or of each element of a list
+	memberWords []string // the names of an object's members, if they are fixed but are not keys
+	list        bool     // true if the value is a list of objects
 	// read parses and stores the value, or reports a fault. It is not called for null, which means
 	// "not set".
 	read func(r *reader, at string, v *hujson.Value)
@@ -39,6 +40,9 @@ type key struct {
 	// specialValue is a number outside the range that is also accepted; see orValue.
 	specialValue *float64
 }
+
+// takesList reports whether the key's value is a list of any kind.
+func (k key) takesList() bool { return k.schema().Items != nil }
 
 // asRequired marks a key that has no default.
 func (k key) asRequired() key { k.required = true; return k }
@@ -115,7 +119,8 @@ func (r *reader) readObject(path string, start int, obj *hujson.Object, table []
 		seen[keyName] = name.StartOffset
 
 		k, known := findKey(table, keyName)
-		if keyPath == "QuickLogonRetry" { // files and stored settings of earlier releases may have this key
+		// Files and stored settings of earlier releases may have QuickLogonRetry.
+		if keyPath == schemaKey || keyPath == "QuickLogonRetry" {
 			continue
 		}
 		if !known {
@@ -130,6 +135,10 @@ func (r *reader) readObject(path string, start int, obj *hujson.Object, table []
 		r.offsets[keyPath] = v.StartOffset
 		if lit, ok := v.Value.(hujson.Literal); ok && k.required && lit.Kind() == '"' && trimmed(lit.String()) == "" {
 			r.addFault(keyPath, k.accepted, "is empty")
+			continue
+		}
+		if isCutOffByPowerShell(v) && !slices.Contains(k.schema().Type, "string") {
+			r.addFault(keyPath, "", "PowerShell has turned this value into text: save the file with ConvertTo-Json -Depth 10")
 			continue
 		}
 		k.read(r, keyPath, v)
@@ -154,11 +163,6 @@ func findKey(table []key, name string) (*key, bool) {
 func (r *reader) reportUnknownKey(offset int, path, keyName string, table []key, foreign map[string]string) {
 	if len(r.faults) == maxFaults {
 		return // the report is full, and finding the nearest key is slow
-	}
-	if keyName == "$schema" {
-		r.addFaultAt(offset, path, "",
-			"is not accepted: name the schema in the editor's settings instead, see docs/settings.md")
-		return
 	}
 	if other, ok := foreign[keyName]; ok {
 		r.addFaultAt(offset, path, "", "belongs in %s, not in this file", other)

@@ -54,7 +54,8 @@ func fileErrorText(err error) string {
 }
 
 // ParseJSON parses JSON with comments, and explains syntax errors in plain words. It replaces the
-// parser's messages that quote a literal, which may be part of a password.
+// parser's messages that quote a literal, which may be part of a password. The tree has the
+// keys of both settings files in their standard form; see respell.
 func ParseJSON(file string, text []byte) (hujson.Value, *Fault) {
 	fault := func(line int, format string, args ...any) (hujson.Value, *Fault) {
 		return hujson.Value{}, &Fault{File: file, Line: line, Message: fmt.Sprintf(format, args...)}
@@ -79,6 +80,7 @@ func ParseJSON(file string, text []byte) (hujson.Value, *Fault) {
 		if bytes.HasPrefix(text, utf8BOM) {
 			v.BeforeExtra = v.BeforeExtra[len(utf8BOM):] // normaliseSpaces has replaced the mark with blanks
 		}
+		respell(&v, allSpellings())
 		return v, nil
 	}
 

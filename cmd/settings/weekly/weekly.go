@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	_ "time/tzdata" // Windows and empty container images have no database of zones
 )
 
 // Window is a range of hours that recurs on some days of the week. Hours that pass midnight belong
@@ -190,29 +189,4 @@ func sinceMidnight(hours, minutes string) time.Duration {
 	h, _ := strconv.Atoi(hours) // both are digits
 	m, _ := strconv.Atoi(minutes)
 	return time.Duration(h)*time.Hour + time.Duration(m)*time.Minute
-}
-
-// zoneForm matches the accepted zone names. It excludes "Local", because the nodes' zones may
-// differ, and abbreviations such as EST, which has no summer time. It requires capitals, because
-// only some systems find a zone in another letter case.
-var zoneForm = regexp.MustCompile(`^(UTC|[A-Z][A-Za-z]+(/[A-Z][A-Za-z0-9_+-]*){1,2})$`)
-
-// offsetForm matches an offset such as "UTC+1" or "-05:00".
-var offsetForm = regexp.MustCompile(`^(?i:UTC|GMT)? ?[+-]\d`)
-
-// ParseZone reads a zone's name in the IANA database.
-func ParseZone(name string) (*time.Location, error) {
-	if offsetForm.MatchString(name) {
-		return nil, errors.New("is an offset, which does not follow summer time: give the IANA name of a city's zone")
-	}
-	if !zoneForm.MatchString(name) {
-		return nil, errors.New(
-			"cannot be used: give the zone's IANA name in its own letter case, not an abbreviation or a name of Windows")
-	}
-
-	zone, err := time.LoadLocation(name)
-	if err != nil {
-		return nil, errors.New("is not in the IANA database of time zones: check its spelling and its letter case")
-	}
-	return zone, nil
 }

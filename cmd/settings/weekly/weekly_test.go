@@ -89,9 +89,22 @@ func TestBadPartsAreRefused(t *testing.T) {
 			t.Errorf("the hours %q are accepted", text)
 		}
 	}
-	for _, text := range []string{"", "Local", "EST", "europe/berlin", "Europe/Atlantis", "W. Europe Standard Time", "+01:00", "../UTC"} {
+	for _, text := range []string{"", "Local", "EST", "local", "Europe/Atlantis", "W. Europe Standard Time", "+01:00", "../UTC"} {
 		if _, err := ParseZone(text); err == nil {
 			t.Errorf("the zone %q is accepted", text)
+		}
+	}
+}
+
+func TestAZoneIsFoundInAnyLetterCase(t *testing.T) {
+	for _, name := range []string{
+		"UTC", "Europe/Berlin", "America/New_York", "Africa/Dar_es_Salaam", "America/Port-au-Prince", "Asia/Kolkata",
+		"Europe/Kyiv", "America/Argentina/Buenos_Aires", "US/Eastern", "Etc/GMT+1",
+	} {
+		for _, typed := range []string{name, strings.ToLower(name), strings.ToUpper(name)} {
+			if zone, err := ParseZone(typed); err != nil || !strings.EqualFold(zone.String(), name) {
+				t.Errorf("%s: got %v, %v", typed, zone, err)
+			}
 		}
 	}
 }

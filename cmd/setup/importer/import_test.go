@@ -42,6 +42,17 @@ func original(t *testing.T) []byte {
 	return text
 }
 
+func TestKeysAreImportedInAnyLetterCase(t *testing.T) {
+	text := string(original(t))
+	want, wantReport, _ := Import("old.json", []byte(text), nil, LegacyState{})
+
+	typed := strings.NewReplacer(`"MoogUrl"`, `"MoogURL"`, `"Password"`, `"password"`, `"ScomServers"`, `"SCOMServers"`).Replace(text)
+	got, report, err := Import("old.json", []byte(typed), nil, LegacyState{})
+	if err != nil || typed == text || string(got) != string(want) || !slices.Equal(report, wantReport) {
+		t.Errorf("got the error %v, the report %v and\n%s", err, report, got)
+	}
+}
+
 func TestImportListsWhatIsLeftToAnswer(t *testing.T) {
 	out, report, err := Import("old.json", original(t), nil, LegacyState{})
 	if err != nil {

@@ -1,0 +1,68 @@
+package weekly
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+	_ "time/tzdata" // Windows and empty container images have no database of zones
+
+	wtz "github.com/yaegashi/wtz.go"
+)
+
+// zoneForm matches the accepted zone names. It excludes "Local", because the nodes' zones may
+// differ, and abbreviations such as EST, which has no summer time.
+var zoneForm = regexp.MustCompile(`^(UTC|[A-Z][A-Za-z]+(/[A-Z][A-Za-z0-9_+-]*){1,2})$`)
+
+// offsetForm matches an offset such as "UTC+1" or "-05:00".
+var offsetForm = regexp.MustCompile(`^(?i:UTC|GMT)? ?[+-]\d`)
+
+// ParseZone reads a zone's name in the IANA database, in any letter case.
+func ParseZone(name string) (*time.Location, error) {
+	if offsetForm.MatchString(name) {
+		return nil, errors.New("is an offset, which does not follow summer time: give the IANA name of a city's zone")
+	}
+
+	// The name as written comes second, because only some systems find a zone in another letter case.
+	for _, spelled := range []string{listedSpelling(name), name, capitalised(name)} {
+		if !zoneForm.MatchString(spelled) {
+			continue
+		}
+		if zone, err := time.LoadLocation(spelled); err == nil {
+			return zone, nil
+		}
+	}
+
+	for windowsName, ianaName := range wtz.WindowsToUnixMap {
+		if strings.EqualFold(name, windowsName) {
+			return nil, fmt.Errorf("is a name of Windows: write its IANA name, %s", ianaName)
+		}
+	}
+	if !strings.Contains(name, "/") {
+		return nil, errors.New("cannot be used: give the zone's IANA name, not an abbreviation or a name of Windows")
+	}
+	return nil, errors.New("is not in the IANA database of time zones: check its spelling")
+}
+
+// listedSpelling returns the name in the letter case of Unicode's list of zones, or else "". Package time
+// has no such list, and no rule gives names such as Africa/Dar_es_Salaam.
+func listedSpelling(name string) string {
+	if strings.EqualFold(name, "UTC") {
+		return "UTC"
+	}
+	for listed := range wtz.UnixToWindowsMap {
+		if strings.EqualFold(name, listed) {
+			return listed
+		}
+	}
+	return ""
+}
+
+// wordStart matches the first letter of each word in a zone's name, and the whole of the region US.
+var wordStart = regexp.MustCompile(`^us/[a-z]|(^|[/_-])[a-z]`)
+
+// capitalised spells the names that Unicode's list lacks, such as Asia/Kolkata and US/Eastern.
+func capitalised(name string) string {
+	return wordStart.ReplaceAllStringFunc(strings.ToLower(name), strings.ToUpper)
+}
