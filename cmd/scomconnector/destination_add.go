@@ -17,6 +17,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/tools/doctor"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/publisher/normalise"
 )
 
@@ -92,6 +93,8 @@ func (a *destinationAdder) run(t terminal, n *nodeClient, typ string, force bool
 	if a.filter != nil && typ != settings.TypeLAM {
 		a.entry.Set("Filter", *a.filter)
 	}
+	a.values = lists.Map(a.values, a.entry.SpellAssignment)
+	a.secrets = lists.Map(a.secrets, a.entry.SpellAssignment)
 	a.warnOfRepeatedKeys(t, typ)
 	if err := a.applyFlags(t, n); err != nil {
 		return err

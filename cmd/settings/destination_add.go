@@ -134,6 +134,12 @@ func (n *EntryBuilder) layOut(v *hujson.Value, depth int) {
 // Text returns the settings text with the new entry.
 func (n *EntryBuilder) Text() []byte { return n.root.Pack() }
 
+// SpellAssignment applies SpellKey to the key of a typed KEY or KEY=VALUE of the entry.
+func (n *EntryBuilder) SpellAssignment(typed string) string {
+	path, _, _ := strings.Cut(typed, "=")
+	return strings.TrimPrefix(SpellKey(n.path+"."+path), n.path+".") + typed[len(path):]
+}
+
 // AcceptsKey reports whether the type has a key, such as Url or Mapping.text.
 func (n *EntryBuilder) AcceptsKey(path string) bool {
 	name, _, _ := strings.Cut(path, ".")

@@ -37,6 +37,26 @@ func spellingsOf(table []key) []spelling {
 	})
 }
 
+func findSpelling(known []spelling, written string) (spelling, bool) {
+	return lists.Find(known, func(k spelling) bool { return strings.EqualFold(k.name, written) })
+}
+
+// SpellKey gives each known key in a typed path, such as "scomservers[0].password", its own letter case.
+func SpellKey(path string) string {
+	known := allSpellings()
+	parts := strings.Split(path, ".")
+	for i, part := range parts {
+		written, _, _ := strings.Cut(part, "[")
+		k, isKnown := findSpelling(known, written)
+		if !isKnown {
+			break
+		}
+		parts[i] = k.name + part[len(written):]
+		known = k.members
+	}
+	return strings.Join(parts, ".")
+}
+
 // respell gives each known key in v its own letter case, and turns a single value into a list of one
 // where a list belongs. PowerShell writes a pipeline's only result that way. Freely chosen names, as in
 // Mapping and Headers, stay as they are. So do the offsets, and with them the line numbers.
@@ -52,7 +72,7 @@ func respell(v *hujson.Value, known []spelling) {
 	for i := range object.Members {
 		member := &object.Members[i]
 		written := member.Name.Value.(hujson.Literal).String()
-		k, isKnown := lists.Find(known, func(k spelling) bool { return strings.EqualFold(k.name, written) })
+		k, isKnown := findSpelling(known, written)
 		if !isKnown {
 			continue
 		}

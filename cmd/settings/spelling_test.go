@@ -51,6 +51,9 @@ func TestCommandsEditAListThatIsWrittenAsOneValue(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if got := builder.SpellAssignment("mapping.Text=name == 'a'"); got != "Mapping.Text=name == 'a'" {
+		t.Errorf("a flag's key is spelled as in %q", got)
+	}
 	if cfg, _ := ParseCluster("f", builder.Text(), Options{}); len(cfg.Destinations) != 2 {
 		t.Errorf("adding a destination gives\n%s", builder.Text())
 	}

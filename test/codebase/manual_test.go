@@ -324,6 +324,11 @@ func replaced(args []string, was, is string) []string {
 
 // knownKey asks the settings themselves: a key that is null counts as not given, an unknown one is a fault.
 func knownKey(key string) bool {
+	for _, section := range []string{"", "ScomServers.", "MoogServers.", "Etcd.", "Tls.", "ClusterTls.", "Auth.", "Log."} {
+		if settings.SpellKey(section+key) != section+key { // the program would accept it, but the manual has one spelling
+			return false
+		}
+	}
 	unknown := func(faults settings.Faults) bool { return strings.Contains(faults.Error(), key+": unknown key") }
 	text := []byte(`{"` + key + `": null}`)
 	_, node := settings.ParseNode("node.json", text, "")

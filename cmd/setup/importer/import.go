@@ -100,14 +100,15 @@ func (im *importer) addFinding(path string, open bool, format string, args ...an
 // applyAnswers writes the operator's answers into the tree.
 func (im *importer) applyAnswers(answers map[string]string) error {
 	var errs []error
-	for _, path := range slices.Sorted(maps.Keys(answers)) {
+	for _, typed := range slices.Sorted(maps.Keys(answers)) {
+		path := settings.SpellKey(typed)
 		if im.isSecret(path) {
-			if _, err := settings.ParseSecret(answers[path], ""); err != nil && !strings.HasSuffix(path, ".ProxyUrl") {
+			if _, err := settings.ParseSecret(answers[typed], ""); err != nil && !strings.HasSuffix(path, ".ProxyUrl") {
 				errs = append(errs, fmt.Errorf("answer for %s: %w (accepted: %s)", path, err, settings.AcceptedSecretForms))
 				continue
 			}
 		}
-		if err := im.set(path, answers[path]); err != nil {
+		if err := im.set(path, answers[typed]); err != nil {
 			errs = append(errs, err)
 		}
 	}

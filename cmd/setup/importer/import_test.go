@@ -44,10 +44,10 @@ func original(t *testing.T) []byte {
 
 func TestKeysAreImportedInAnyLetterCase(t *testing.T) {
 	text := string(original(t))
-	want, wantReport, _ := Import("old.json", []byte(text), nil, LegacyState{})
+	want, wantReport, _ := Import("old.json", []byte(text), map[string]string{"ScomServers[0].Password": "env:P"}, LegacyState{})
 
 	typed := strings.NewReplacer(`"MoogUrl"`, `"MoogURL"`, `"Password"`, `"password"`, `"ScomServers"`, `"SCOMServers"`).Replace(text)
-	got, report, err := Import("old.json", []byte(typed), nil, LegacyState{})
+	got, report, err := Import("old.json", []byte(typed), map[string]string{"scomservers[0].password": "env:P"}, LegacyState{})
 	if err != nil || typed == text || string(got) != string(want) || !slices.Equal(report, wantReport) {
 		t.Errorf("got the error %v, the report %v and\n%s", err, report, got)
 	}
