@@ -32,6 +32,8 @@ type rank struct {
 	// isRoutine marks an event that tells the destination nothing new: a resend, an alert's reminder,
 	// a minor update, or the end of an alert that a pager is not known to have.
 	isRoutine bool
+	// isRuleFailure marks the reminder of a rule that has failed again; see rankRuleFailures.
+	isRuleFailure bool
 	// silences marks a pager's resolve or acknowledge. Elsewhere, an end is ranked like its alert.
 	// Otherwise a chat could show "Closed" for a fault after the alert that reports its return.
 	silences bool
@@ -70,10 +72,11 @@ func (c *pacer) rankOf(e *alert.Event) rank {
 		c.order.lastTurn[name] = new(0)
 	}
 	return rank{
-		lastTurn:  c.order.lastTurn[name],
-		severity:  e.Facts.Severity,
-		released:  e.Released,
-		isRoutine: c.isRoutine(e),
+		lastTurn:      c.order.lastTurn[name],
+		severity:      e.Facts.Severity,
+		released:      e.Released,
+		isRoutine:     c.isRoutine(e),
+		isRuleFailure: e.Reminder && e.Repeat.IsCounted && !e.ID.IsSummary(),
 	}
 }
 
@@ -81,9 +84,7 @@ func (c *pacer) rankOf(e *alert.Event) rank {
 func (c *pacer) isRoutine(e *alert.Event) bool {
 	last := c.pipeline.known(e.ID).Last
 	isResend := last.NeedsResend() && last.LastModified == e.LastModified
-	// A summary's reminder may report new alerts. That of a rule reports a new failure too, but rules that
-	// keep failing would then starve the reminders of monitors.
-	isNewFault := e.Reminder && e.ID.IsSummary()
+	isNewFault := e.Reminder && e.ID.IsSummary() // it may report new alerts
 	return !isNewFault && (isResend || e.Minor || e.Reminder)
 }
 
@@ -102,6 +103,20 @@ func (c *pacer) rankSilencing() {
 	}
 }
 
+// rankRuleFailures ranks the new failures of rules like new alerts, as long as any of those waits.
+// Otherwise it ranks them as routine, so that rules that keep failing do not starve the reminders of
+// monitors.
+func (c *pacer) rankRuleFailures() {
+	hasNews := slices.ContainsFunc(c.waiting, func(item pacerItem) bool {
+		return item.event != nil && !item.rank.isRoutine && !item.rank.isRuleFailure && !item.rank.silences
+	})
+	for i := range c.waiting {
+		if rank := &c.waiting[i].rank; rank.isRuleFailure {
+			rank.isRoutine = !hasNews
+		}
+	}
+}
+
 // chooseEvents fills the batch with the most urgent events. It takes only as many as are posted at
 // once, so that the others can still be overtaken or withdrawn.
 func (c *pacer) chooseEvents(b *batch) {
@@ -109,6 +124,7 @@ func (c *pacer) chooseEvents(b *batch) {
 	if p.policy.IsPager() {
 		c.rankSilencing()
 	}
+	c.rankRuleFailures()
 	limit := p.cfg.MaxBatchEvents
 	if p.inFlightLimit != nil {
 		limit = min(limit, p.inFlightLimit())

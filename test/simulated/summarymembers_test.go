@@ -2,6 +2,7 @@ package simulated
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -187,5 +188,20 @@ func TestAChatReadsOfAHeldAlertsNewFaultDespiteANoisyOne(t *testing.T) {
 		v.pass(10 * time.Second)
 		text, _ := v.shown()
 		v.textHas(text, "Again: "+heartbeatName+" on 2 or more other objects")
+	})
+}
+
+func TestARulesNewFailureOvertakesWarnings(t *testing.T) {
+	atPagerDuty(t, recipe{"Filter": ""}.withoutSummaries(), site{nodes: 1}, func(v *vendorSite) {
+		id := v.group.Raise(diskFull)
+		v.pass(10 * time.Minute)
+		v.resolveAll()
+		v.raiseStorm(600, func(a *scomtest.Alert) { a.Severity = scomtest.Warning })
+		v.pass(5 * time.Second)
+		v.group.Repeat(id)
+		v.pass(5 * time.Second)
+		if !slices.ContainsFunc(v.pager.Incidents()[1:], func(i publishertest.Incident) bool { return strings.HasSuffix(i.Key, id) }) {
+			v.t.Errorf("it has not paged again among %d incidents", len(v.pager.Incidents()))
+		}
 	})
 }
