@@ -162,3 +162,22 @@ func TestAnAlertIsSentByOrderToEachKindOfDestination(t *testing.T) {
 		}
 	})
 }
+
+// With many teams, the record would otherwise grow by all open alerts with each change of any setting.
+func TestAFilteredAlertIsRecordedAgainOnlyForAnotherFilter(t *testing.T) {
+	inWorld(t, site{nodes: 1, settings: noLow + `"ReconcileMinutes": 1, "CloseUnknownIds": "accept",`}, func(w *world) {
+		id := w.lowly("sql07.contoso.com")
+		recordedVersion := func() uint64 {
+			w.pass(3 * time.Minute)
+			return w.trace("primary", id).Alerts[0].Settings
+		}
+		w.change("primary", `"accept"`, `"refuse"`)
+		if got := recordedVersion(); got != 1 {
+			t.Errorf("after an unrelated change, it is recorded for version %d, want 1", got)
+		}
+		w.change("primary", "priority != 'Low'", "priority == 'High'")
+		if got := recordedVersion(); got != 3 {
+			t.Errorf("after a change of the Filter, it is recorded for version %d, want 3", got)
+		}
+	})
+}
