@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -82,14 +83,22 @@ func (s *fleet) newSCOM(o scomtest.Options) (group *scomtest.Group, url string) 
 	return group, "http://" + ln.Addr().String() + "/OperationsManager"
 }
 
+// withoutDiskSync is a seccomp profile under which flushing a file succeeds at once. The machines share one disk with
+// all other tests, where a flush can take so long that a node gives up. No machine boots twice, so none needs it.
+const withoutDiskSync = `{"defaultAction": "SCMP_ACT_ALLOW",
+	"syscalls": [{"names": ["fsync", "fdatasync", "sync", "syncfs"], "action": "SCMP_ACT_ERRNO", "errnoRet": 0}]}`
+
 // boot adds fresh machines. One may have the name of a machine that was destroyed.
 func (s *fleet) boot(machines ...string) {
 	s.t.Helper()
+	profile := filepath.Join(s.t.TempDir(), "seccomp.json")
+	s.WriteFile(profile, withoutDiskSync)
 	for _, machine := range machines {
 		s.nodes = append(s.nodes, machine)
 		s.sh(fmt.Sprintf("docker run -d --network %s --name %s --hostname %s --network-alias %[3]s ", s.name, s.container(machine), machine) +
 			"--cgroupns host -v /sys/fs/cgroup:/sys/fs/cgroup:rw --tmpfs /run --tmpfs /tmp -e container=docker --stop-signal SIGRTMIN+3 " +
-			"--security-opt seccomp=unconfined --security-opt apparmor=unconfined --cap-add SYS_ADMIN --cap-add SYS_NICE --cap-add NET_ADMIN --cap-add SYS_PTRACE " +
+			"--security-opt seccomp=" + profile + " --security-opt apparmor=unconfined " +
+			"--cap-add SYS_ADMIN --cap-add SYS_NICE --cap-add NET_ADMIN --cap-add SYS_PTRACE " +
 			s.name + " /usr/lib/systemd/systemd")
 		s.address[machine] = s.sh("docker inspect -f '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' " + s.container(machine))
 	}
