@@ -38,7 +38,6 @@ var muteAction = operatorAction{
 // Maximum lengths of a mute's fields, in bytes. They repeat the limits of package settings, which
 // the leader checks again.
 const (
-	maxMuteHost    = 256
 	maxMuteAlert   = 768
 	maxMuteObject  = 1024
 	maxMuteComment = 256

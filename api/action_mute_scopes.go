@@ -3,12 +3,12 @@ package api
 import (
 	"fmt"
 	"net/netip"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/hostname"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/lists"
 )
@@ -19,9 +19,6 @@ const unknownHost = "unknown"
 // minClippedLength is the shortest length, in characters, of a name, host or object that was
 // clipped. The pages take these texts from the node's record of alerts, which clips long ones.
 const minClippedLength = 200
-
-// hostNamePattern excludes blanks, and characters that a mute would take for a wildcard.
-var hostNamePattern = regexp.MustCompile(`^[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]*$`)
 
 // muteScope is one of the selections that the mute form offers for an alert, such as "This alert on
 // this host" or "Everything on this host".
@@ -82,11 +79,11 @@ func newMuteTarget(f formValues) muteTarget {
 	return target
 }
 
+// isSingleHost reports whether a mute can have the host, and would not take it for a pattern.
 func isSingleHost(host string) bool {
-	if _, err := netip.ParseAddr(host); err == nil {
-		return true
-	}
-	return len(host) <= maxMuteHost && hostNamePattern.MatchString(host) && !strings.Contains(host, "..")
+	_, addrErr := netip.ParseAddr(host)
+	isDriveOrLabel := strings.Contains(host, ":") && addrErr != nil
+	return hostname.Check(host) == nil && !strings.Contains(host, "*") && !isDriveOrLabel
 }
 
 // isSelectable reports whether an alert's name or object is still SCOM's original text, so that a

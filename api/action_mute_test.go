@@ -97,15 +97,15 @@ func TestOnlyAnOperatorsOwnViewOfAPageReadsSCOM(t *testing.T) {
 }
 
 func TestARefusedFormDoesNotReadSCOMAndKeepsWhatWasTyped(t *testing.T) {
-	for _, target := range []string{"/act/mute?host=web01", "/act/new-mute?host=web01"} {
+	for target, host := range map[string]string{"/act/mute?host=web01": `value="web01"`, "/act/new-mute": "web01</textarea>"} {
 		n := acted()
 		n.operators = "s3cret"
-		typed := url.Values{"token": {"wrong"}, "for": {"1 day"}, "end": {"monitors"}, "author": {"<Ann>"}}
+		typed := url.Values{"host": {"web01"}, "token": {"wrong"}, "for": {"1 day"}, "end": {"monitors"}, "author": {"<Ann>"}}
 		got := press(t, n.handler(""), target, typed)
 		if got.Code != 401 || n.previews.Load() != 0 {
 			t.Errorf("%s: got %d and %d reads, want 401 and none", target, got.Code, n.previews.Load())
 		}
-		for _, want := range []string{`value="web01"`, `"1 day" selected`, `value="monitors" checked`, `value="&lt;Ann&gt;"`} {
+		for _, want := range []string{host, `"1 day" selected`, `value="monitors" checked`, `value="&lt;Ann&gt;"`} {
 			if !strings.Contains(got.Body.String(), want) {
 				t.Errorf("%s: the new form lacks %s", target, want)
 			}

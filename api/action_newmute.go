@@ -1,11 +1,13 @@
 package api
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/hostname"
 )
 
 // newMuteAction mutes a selection that the operator types in, such as a server that has no alert
@@ -22,12 +24,12 @@ var newMuteAction = operatorAction{
 func newMuteChoices(status v1.Status, f formValues) []page.Choice {
 	selection := []page.Choice{
 		{
-			Name:      "host",
-			Label:     "Host",
-			Hint:      "Such as `web01`, or `web*` for several. Leave it empty for every host.",
+			Name:  "host",
+			Label: "Hosts",
+			Hint: "Such as `web01` or `web*`, one on each line. You can paste up to 1,000, also as a table from Excel. " +
+				"Leave it empty for every host.",
 			Selected:  f["host"],
-			MaxLength: maxMuteHost,
-			Verbatim:  true,
+			Multiline: true,
 		},
 		{
 			Name:      "alert",
@@ -54,10 +56,17 @@ func newMuteChoices(status v1.Status, f formValues) []page.Choice {
 // only with the submitted form.
 func (s *server) addTypedMute(r *http.Request, by string, f formValues) (writeResult, error) {
 	selection := v1.MuteSelection{
-		Host:   strings.TrimSpace(f["host"]),
 		Alert:  strings.TrimSpace(f["alert"]),
 		Object: strings.TrimSpace(f["object"]),
 	}
+	if strings.TrimSpace(f["host"]) != "" {
+		hosts, err := hostname.Parse(f["host"])
+		if err != nil {
+			return writeResult{}, fmt.Errorf("%w: the list of hosts %w", ErrInvalidMute, err)
+		}
+		selection.SetHosts(hosts)
+	}
+
 	added, err := s.addMuteFromForm(r, by, selection, f)
 	if err != nil {
 		return added, err

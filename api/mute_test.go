@@ -76,8 +76,12 @@ func TestTheRoutesOfMutesAnswerAndAudit(t *testing.T) {
 			code: 422, answer: "nothing was muted: there is no such destination", audit: "mute all alerts at nowhere",
 		},
 		{
-			name: "a mistyped key must not widen the mute", request: "POST /api/v1/mutes", body: `{"hosts":"web01","destination":"pager","seconds":60}`,
-			code: 400, answer: "hosts", audit: "operator write failed",
+			name: "a mistyped key must not widen the mute", request: "POST /api/v1/mutes", body: `{"server":"web01","destination":"pager","seconds":60}`,
+			code: 400, answer: "server", audit: "operator write failed",
+		},
+		{
+			name: "nor must an empty list", request: "POST /api/v1/mutes", body: `{"hosts":[],"destination":"pager","seconds":60}`,
+			code: 400, answer: "the list of hosts is empty", audit: "operator write failed",
 		},
 		{
 			name: "a time without a zone", request: "POST /api/v1/mutes", body: `{"host":"web01","until":"2026-01-02 07:00"}`,

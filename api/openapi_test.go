@@ -15,6 +15,7 @@ import (
 	"github.com/gorilla/mux"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/hostname"
 )
 
 // readYAML reads as much of YAML as openapi.yaml uses: maps by indentation, with text as values. It saves
@@ -183,6 +184,9 @@ func compareType(t *testing.T, schemas map[string]any, name string, got map[stri
 		if got["format"] != "date-time" {
 			t.Errorf("openapi.yaml: %s has format %v, want date-time", name, got["format"])
 		}
+	case typ == reflect.TypeFor[hostname.List]():
+		compareType(t, schemas, name, got, reflect.TypeFor[[]string](), seen)
+		return
 	case typ.Kind() == reflect.Slice:
 		want = "array"
 		compareType(t, schemas, name+"[]", at(t, got, "items"), typ.Elem(), seen)

@@ -31,6 +31,7 @@ type Choice struct {
 	Hint        string   // explanation below a text field
 	MaxLength   int      // limit of a text field, in characters; 0 for other kinds of field
 	Required    bool     // the checkbox must be ticked, or the text field filled in
+	Multiline   bool     // a text field for a list; it has no MaxLength, at which a browser would cut a pasted list
 	Verbatim    bool     // turns off a phone's autocorrection and capitalisation
 }
 

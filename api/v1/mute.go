@@ -3,20 +3,46 @@ package v1
 import (
 	"strings"
 	"time"
+
+	"scomconnector/poller/kit/hostname"
 )
 
-// MuteSelection is what a mute covers. An alert must match each of Host, Alert, Object and
-// Destination that is given.
+// MuteSelection is what a mute covers. An alert must match each of Alert, Object and Destination
+// that is given, and one of the hosts if there are any.
 type MuteSelection struct {
-	Host        string `json:"host,omitempty"`        // a host name or a pattern such as web*, as in the setting Computers
-	Alert       string `json:"alert,omitempty"`       // the alert's whole name, in any letter case
-	Object      string `json:"object,omitempty"`      // the whole object as an alert's title shows it, in any letter case
-	Destination string `json:"destination,omitempty"` // name of the only destination that is muted
-	All         bool   `json:"all,omitempty"`         // confirms that every alert is to be muted
+	Host        string        `json:"host,omitempty"`        // a host name or a pattern such as web*, as in the setting Computers
+	Hosts       hostname.List `json:"hosts,omitzero"`        // several hosts, each written like Host
+	Alert       string        `json:"alert,omitempty"`       // the alert's whole name, in any letter case
+	Object      string        `json:"object,omitempty"`      // the whole object as an alert's title shows it, in any letter case
+	Destination string        `json:"destination,omitempty"` // name of the only destination that is muted
+	All         bool          `json:"all,omitempty"`         // confirms that every alert is to be muted
 	// Alarms mutes the alarms that the connector raises about itself: scom-outage, scom-logon,
 	// noleader, and destination-outage unless the failing destination is a pager. If no other field
 	// but Destination is set, the mute covers only these alarms, and no alert.
 	Alarms bool `json:"alarms,omitempty"`
+}
+
+// SetHosts replaces the selection's hosts. A single host becomes Host, which every release knows.
+func (s *MuteSelection) SetHosts(hosts []string) {
+	s.Host = ""
+	s.Hosts = hostname.NewList(hosts...)
+	if len(hosts) == 1 && hosts[0] != "" { // an empty Host would select every host
+		s.Host = hosts[0]
+		s.Hosts = hostname.List{}
+	}
+}
+
+// HostNames returns Host and Hosts as one list.
+func (s MuteSelection) HostNames() []string {
+	if s.Host == "" {
+		return s.Hosts.Names()
+	}
+	return append([]string{s.Host}, s.Hosts.Names()...)
+}
+
+// isNarrowed reports whether the selection has a host, an alert's name or an object.
+func (s MuteSelection) isNarrowed() bool {
+	return s.Host != "" || !s.Hosts.IsZero() || s.Alert != "" || s.Object != ""
 }
 
 // MutesAlerts reports whether the selection covers alerts, and not just alarms.
@@ -24,11 +50,14 @@ func (s MuteSelection) MutesAlerts() bool {
 	return s != MuteSelection{Destination: s.Destination, Alarms: true}
 }
 
+// maxDescribedHosts keeps the description of a list of hosts to one line.
+const maxDescribedHosts = 2
+
 // String describes the selection, such as `alerts on web01 at pagerduty`.
 func (s MuteSelection) String() string {
 	const alarms = "the alarms about outages"
 	text := "all alerts"
-	if s.Host != "" || s.Alert != "" || s.Object != "" {
+	if s.isNarrowed() {
 		text = "alerts"
 	}
 	if s.Alert != "" {
@@ -37,8 +66,8 @@ func (s MuteSelection) String() string {
 	if s.Object != "" {
 		text += ` of "` + s.Object + `"`
 	}
-	if s.Host != "" {
-		text += " on " + strings.TrimSuffix(s.Host, ".") // a mute ignores a final dot
+	if hosts := s.HostNames(); len(hosts) > 0 {
+		text += " on " + strings.TrimSuffix(hostname.Summary(hosts, maxDescribedHosts), ".") // a mute ignores a final dot
 	}
 	if !s.MutesAlerts() {
 		text = alarms

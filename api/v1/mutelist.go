@@ -29,7 +29,7 @@ func (m Mute) breadth() int {
 	switch {
 	case m.Alarms:
 		return 2
-	case m.Host == "" && m.Alert == "" && m.Object == "":
+	case !m.isNarrowed():
 		return 1
 	}
 	return 0

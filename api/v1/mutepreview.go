@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"scomconnector/poller/kit/hostname"
 	"scomconnector/poller/kit/human"
 )
 
@@ -21,9 +22,14 @@ type MutePreview struct {
 	// SCOM names their host without one.
 	Missed    int    `json:"missed,omitempty"`
 	ShortHost string `json:"shortHost,omitempty"` // the host without its domain, which would match the Missed alerts too
-	// HostListed is set if SCOM's list of computers has a computer that the mute's host matches. The
-	// list is searched only if no alert matches.
+	// HostListed is set if each of the mute's hosts matches a computer in SCOM's list of computers.
+	// For a single host, the list is searched only if no alert matches.
 	HostListed bool `json:"hostListed,omitempty"`
+	// UnknownHosts are the entries of the mute's Hosts that match neither such a computer, nor the
+	// host of an open or recent alert. It is empty if Unread is set.
+	UnknownHosts []string `json:"unknownHosts,omitempty"`
+	// HostsUnchecked is set instead of UnknownHosts if SCOM's list of computers cannot be read.
+	HostsUnchecked bool `json:"hostsUnchecked,omitempty"`
 	// Objects suggests objects that the user may have meant, the most similar first. It is set only
 	// if no alert matches the mute's object.
 	Objects []string `json:"objects,omitempty"`
@@ -56,13 +62,15 @@ func (p MutePreview) Matches() string {
 	switch {
 	case len(parts) > 0:
 		return "It matches " + human.List(parts, "and") + "."
+	case p.isQuietServer() && !p.Mute.Hosts.IsZero():
+		return "SCOM lists these servers. They have no open alert, and none that was closed in the last 24 hours."
 	case p.isQuietServer():
 		return "SCOM lists this server. It has no open alert, and none that was closed in the last 24 hours."
 	}
 	return ""
 }
 
-// isQuietServer reports whether the mute names only a host, which SCOM lists and which has no
+// isQuietServer reports whether the mute names only hosts, which SCOM lists and which have no
 // alerts. That is the usual case before maintenance, so a warning would teach people to ignore
 // warnings.
 func (p MutePreview) isQuietServer() bool {
@@ -70,6 +78,14 @@ func (p MutePreview) isQuietServer() bool {
 	hasNoAlerts := p.Open+p.Closed+p.Missed == 0 && p.Unread == ""
 	return p.HostListed && selectsOnlyHost && hasNoAlerts
 }
+
+// isOfListOnly reports whether the mute selects by a list of hosts, and by no name or object.
+func (p MutePreview) isOfListOnly() bool {
+	return !p.Mute.Hosts.IsZero() && p.Mute.Alert == "" && p.Mute.Object == ""
+}
+
+// maxNamedUnknownHosts limits a warning to a few lines. With more unknown hosts, the whole list is wrong.
+const maxNamedUnknownHosts = 50
 
 // Warnings returns sentences that explain why the mute may not select what the user intends.
 func (p MutePreview) Warnings() (warnings []string) {
@@ -81,11 +97,24 @@ func (p MutePreview) Warnings() (warnings []string) {
 			"It is not known which alerts match: "+human.Sentence(OneLine(p.Unread))+" The mute works all the same.")
 	case p.Unread != "":
 		warnings = append(warnings, "More alerts may match: "+human.Sentence(OneLine(p.Unread)))
+	case noMatches && p.isOfListOnly(): // UnknownHosts says what is wrong
 	case noMatches:
 		warnings = append(warnings,
 			"No alert matches, neither an open one nor one closed in the last 24 hours."+p.spellingAdvice())
 	}
-	if p.Missed > 0 {
+	if p.HostsUnchecked {
+		warnings = append(warnings, "The hosts' spelling was not checked, because SCOM's list of computers cannot be read.")
+	}
+	if len(p.UnknownHosts) > 0 {
+		warnings = append(warnings, fmt.Sprintf("SCOM does not list %s of the %s hosts: %s. Check the spelling.",
+			human.Number(len(p.UnknownHosts)), human.Number(p.Mute.Hosts.Len()),
+			OneLine(hostname.Summary(p.UnknownHosts, maxNamedUnknownHosts))))
+	}
+	if p.Missed > 0 && !p.Mute.Hosts.IsZero() {
+		warnings = append(warnings,
+			fmt.Sprintf("The mute misses %s that SCOM has only under a name without a domain, such as %s. Give such hosts without their domain.",
+				human.Count(p.Missed, "alert", "alerts"), OneLine(p.ShortHost)))
+	} else if p.Missed > 0 {
 		warnings = append(warnings,
 			fmt.Sprintf("The mute misses %s that SCOM has only under the name %s, without a domain. To include %s, give the host as %[2]s.",
 				human.Count(p.Missed, "alert", "alerts"), OneLine(p.ShortHost), human.Plural(p.Missed, "it", "them")))

@@ -50,7 +50,7 @@ func (s *Server) restrictToEnding(op state.SetMute) (ending state.SetMute, ok bo
 		return op, true
 	}
 	stored, known := s.State.Mute(op.ID)
-	if op.Until.Before(stored.Until) {
+	if op.Supersedes(stored) && op.Until.Before(stored.Until) {
 		stored.Until = op.Until
 	}
 	return state.SetMute{Mute: stored}, known

@@ -208,6 +208,7 @@ var opCodecs = map[opKind]func(*codec, Op) Op{
 	}),
 	kindSetMute:         opCodec((*codec).setMute),
 	kindSetExtendedMute: opCodec((*codec).setExtendedMute),
+	kindSetListMute:     opCodec((*codec).setListMute),
 }
 
 // opCodec adapts code for opCodecs. The result encodes the op that it is passed, or returns the

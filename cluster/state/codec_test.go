@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/hostname"
 	"scomconnector/poller/ledger"
 )
 
@@ -94,6 +95,8 @@ func everyOp() []Op {
 		SetMute{ForgetBefore: t0, Mute: Mute{ID: "a", Host: "sql07", Object: "Sales"}},
 		SetMute{Mute: Mute{ID: "a", All: true, AtEndMonitors: true}},
 		Accept{Request: fullRequest(1), MaxEntries: 100_000, MaxBytes: 64 << 20},
+		SetMute{ForgetBefore: t0, Mute: Mute{ID: "a", Hosts: hostname.NewList("web01", "db*"), Object: "C:"}},
+		SetMute{Mute: Mute{ID: "a", Host: "web01", Revision: 2}},
 	}
 }
 

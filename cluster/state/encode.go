@@ -44,11 +44,12 @@ const (
 	kindCommit             opKind = 30
 	kindRewindKeeping      opKind = 31 // a Rewind with KeepDelivered
 	kindAdoptPipeline      opKind = 32
+	kindSetListMute        opKind = 33 // a SetMute with Hosts or a Revision
 )
 
 const (
 	// MaxKind is the highest kind of op that this release supports.
-	MaxKind = byte(kindAdoptPipeline)
+	MaxKind = byte(kindSetListMute)
 	// PreviousMaxKind is the MaxKind of the previous release. A node with a lower one is too old to
 	// be a member.
 	PreviousMaxKind = byte(kindSetExtendedMute)
@@ -91,7 +92,10 @@ func (r Rewind) kind() opKind {
 }
 
 func (op SetMute) kind() opKind {
-	if op.IsExtended() {
+	switch {
+	case op.needsListFormat():
+		return kindSetListMute
+	case op.IsExtended():
 		return kindSetExtendedMute
 	}
 	return kindSetMute

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"scomconnector/poller/kit/hostname"
 )
 
 // Mute keeps alerts or alarms from being sent for a while. Package mute says what its fields mean.
@@ -22,17 +24,32 @@ type Mute struct {
 	// A mute that uses one of these fields is extended; see IsExtended.
 	Object        string
 	AtEndMonitors bool
+
+	// Release 0.7.0 does not have these fields; see needsListFormat.
+	Hosts hostname.List
+	// Revision counts how often Until was moved to a later time.
+	Revision uint64
 }
+
+func (m Mute) needsListFormat() bool { return !m.Hosts.IsZero() || m.Revision > 0 }
 
 // IsExtended reports whether the mute uses a field that release 0.6.0 did not have.
 func (m Mute) IsExtended() bool { return m.Object != "" || m.AtEndMonitors }
+
+// Supersedes reports whether m's end replaces that of another copy of the same mute.
+func (m Mute) Supersedes(other Mute) bool {
+	if m.Revision != other.Revision {
+		return m.Revision > other.Revision
+	}
+	return m.Until.Before(other.Until)
+}
 
 // MuteRetention is how long a mute is kept after its end.
 const MuteRetention = 7 * 24 * time.Hour
 
 // SetMute removes the mutes that ended before ForgetBefore, and then adds Mute if it has an ID. If
-// that ID exists, the op can only make Until earlier. It may therefore be repeated, and the two
-// sides of a pair can merge in any order.
+// that ID exists, the op can only change Until: the higher Revision wins, and then the earlier end.
+// The op may therefore be repeated, and the two sides of a pair can merge in any order.
 type SetMute struct {
 	Mute
 	ForgetBefore time.Time // zero removes nothing
@@ -80,8 +97,9 @@ func (ms *muteList) set(op SetMute) (Result, Parts) {
 	case !known:
 		list = slices.Insert(list, i, op.Mute)
 		parts = append(parts, mutePart(op.ID))
-	case op.Until.Before(list[i].Until):
+	case op.Supersedes(list[i]):
 		list[i].Until = op.Until
+		list[i].Revision = op.Revision
 		parts = append(parts, mutePart(op.ID))
 	}
 
@@ -141,26 +159,50 @@ func (f *codec) muteExtension(x *Mute) {
 	f.bool(&x.AtEndMonitors)
 }
 
-// muteExtensionMark precedes the extension of a stored mute. Any other byte in its place begins the
-// fields of a later release.
-const muteExtensionMark = 1
+func (f *codec) setListMute(x *SetMute) {
+	f.setExtendedMute(x)
+	f.muteListFields(&x.Mute)
+}
 
-// storedMute codes a mute that is a whole part, or a whole record of a snapshot. The extension is
-// omitted while it is zero, because release 0.7.0 takes an empty one for damage.
+func (f *codec) muteListFields(x *Mute) {
+	hosts := x.Hosts.Names()
+	f.strings(&hosts)
+	if f.in != nil {
+		x.Hosts = hostname.NewList(hosts...)
+	}
+	f.number(&x.Revision)
+}
+
+// These marks precede the optional fields of a stored mute. A release takes a mark that it does not
+// know for the fields of a later release, and stops.
+const (
+	muteExtensionMark = 1
+	muteListMark      = 2
+)
+
+// storedMute codes a mute that is a whole part, or a whole record of a snapshot. Optional fields are
+// omitted while they are zero, so that release 0.7.0 can read the mute.
 func (f *codec) storedMute(x *Mute) {
 	f.mute(x)
+	if f.optionalMark(muteExtensionMark, x.IsExtended()) {
+		f.muteExtension(x)
+	}
+	if f.optionalMark(muteListMark, x.needsListFormat()) {
+		f.muteListFields(x)
+	}
+}
 
-	hasExtension := x.IsExtended()
+// optionalMark writes the mark if it is needed, or reads it if it is next. It reports whether the
+// mark is there.
+func (f *codec) optionalMark(mark byte, isNeeded bool) bool {
+	isThere := isNeeded
 	if f.in != nil {
-		hasExtension = len(f.in.unread) > 0 && f.in.unread[0] == muteExtensionMark
+		isThere = len(f.in.unread) > 0 && f.in.unread[0] == mark
 	}
-	if !hasExtension {
-		return
+	if isThere {
+		f.byte(&mark)
 	}
-
-	mark := byte(muteExtensionMark)
-	f.byte(&mark)
-	f.muteExtension(x)
+	return isThere
 }
 
 // mutePart returns the part of one mute. Each mute is its own part, because the whole list could

@@ -7,8 +7,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"scomconnector/poller/kit/hostname"
 )
 
 // muteOf ends so many hours after t0.
@@ -122,12 +125,14 @@ func TestForgottenMutesLeaveNoTrace(t *testing.T) {
 	}
 }
 
-// withExtensions adds a mute for each field of the extension to those of withMutes. Both end first.
+// withExtensions adds a mute for each optional field to those of withMutes.
 func withExtensions(t testing.TB) *State {
 	t.Helper()
 	s := withMutes(t)
 	mustApply(t, s, 1, SetMute{Mute: Mute{ID: "c", From: t0, Until: t0.Add(time.Minute), Object: "Sales"}})
 	mustApply(t, s, 1, SetMute{Mute: Mute{ID: "d", From: t0, Until: t0.Add(time.Minute), All: true, AtEndMonitors: true}})
+	mustApply(t, s, 1, SetMute{Mute: Mute{ID: "e", From: t0, Until: t0.Add(time.Minute), Hosts: hostname.NewList("web01", "db*")}})
+	mustApply(t, s, 1, SetMute{Mute: Mute{ID: "f", From: t0, Until: t0.Add(time.Minute), Object: "C:", Revision: 2}})
 	return s
 }
 
@@ -157,9 +162,37 @@ func TestAMuteWithTheFieldsOfALaterReleaseIsRecognised(t *testing.T) {
 	s := withExtensions(t)
 	for _, m := range s.Mutes() {
 		part := s.ExportPart(mutePart(m.ID))
-		part.Content = append(part.Content, muteExtensionMark+1, 0)
+		part.Content = append(part.Content, muteListMark+1, 0)
 		if err := New().Install(part); !errors.Is(err, ErrUnknownCommand) {
 			t.Errorf("mute %s: got %v, want %v", m.ID, err, ErrUnknownCommand)
 		}
+	}
+}
+
+// Release 0.7.0 stops at a kind above its own, and at any bytes after the fields that it knows.
+func TestThePreviousReleaseCannotMisreadAListOfHosts(t *testing.T) {
+	plain := Mute{ID: "a", From: t0, Until: t0.Add(time.Hour), Alert: "Disk full"}
+	listed := plain
+	listed.Hosts = hostname.NewList("web01", "web02")
+	if KindOf(SetMute{Mute: plain}) > PreviousMaxKind || KindOf(SetMute{Mute: listed}) <= PreviousMaxKind {
+		t.Error("only the mute with a list may need a new kind of command")
+	}
+
+	known := appendEncoded(nil, &plain, (*codec).mute)
+	rest, hasKnownFields := bytes.CutPrefix(appendEncoded(nil, &listed, (*codec).storedMute), known)
+	if !hasKnownFields || len(rest) == 0 || rest[0] == muteExtensionMark {
+		t.Errorf("the stored mute continues with % x, want a mark that 0.7.0 does not know", rest)
+	}
+}
+
+func TestTheLargestMuteFitsIntoACommand(t *testing.T) {
+	host := strings.Repeat("h", hostname.MaxListBytes/hostname.MaxListed)
+	m := Mute{
+		ID:      "a",
+		Hosts:   hostname.NewList(slices.Repeat([]string{host}, hostname.MaxListed)...),
+		Comment: strings.Repeat("c", maxMuteTextBytes),
+	}
+	if _, err := Encode(Command{Token: tok(1), Op: SetMute{Mute: m}}); err != nil {
+		t.Error(err)
 	}
 }

@@ -20,7 +20,7 @@ func newMuteCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "mute",
 		SuggestFor: []string{"silence"},
-		Short:      "keep a server's alerts, or one alert, from being sent for a while",
+		Short:      "keep servers' alerts, or one alert, from being sent for a while",
 		Long: `A muted alert is not sent. When a mute ends, the open alerts that it held back are sent. With --at-end
 monitors, a rule that failed during the mute pages only at its next failure. An alert that was sent before is still
 updated and closed, but a rule's repeats of it are dropped.
@@ -31,7 +31,7 @@ through any Primary or Secondary.
 
 A mute ends within 30 days. For one that returns each week, use MuteWindows in the settings.`,
 		Example: `  scomconnector mute --host web01 --for 8h --comment "disk swap"
-  scomconnector mute --host web01 --for 2h --at-end monitors --comment "patching"
+  scomconnector mute --host @servers.csv --for 4h --at-end monitors --comment "patching"
   scomconnector mute --host sql07 --object "Orders (SALES)" --for 2d
   scomconnector mute --alert "Logical Disk Free Space is low" --destination pager --until 07:00
   scomconnector mute --alarms --from 22:00 --until 02:00 --comment "patching SCOM"`,
@@ -66,16 +66,19 @@ func newMuteRemoveCommand() *cobra.Command {
 
 // muteFlags holds the flags of the mute command, not yet parsed.
 type muteFlags struct {
-	host, alert, object, destination singleValueFlag
-	all, alarms                      bool
-	length, from, until              singleValueFlag // --for, --from and --until
-	atEnd                            singleValueFlag
-	comment                          string
+	hosts                      hostsFlag
+	alert, object, destination singleValueFlag
+	all, alarms                bool
+	length, from, until        singleValueFlag // --for, --from and --until
+	atEnd                      singleValueFlag
+	comment                    string
 }
 
 func (f *muteFlags) define(flags *pflag.FlagSet) {
-	flags.Var(&f.host, "host",
-		"`HOST` the server, as in Computers: a name without a domain matches in any domain, and * replaces any part")
+	flags.Var(&f.hosts, "host",
+		"`HOST` a server, as in Computers: a name without a domain matches in any domain, and * replaces any part. "+
+			"Repeat it for up to 1,000 servers, or give @FILE: a list, or a CSV with a heading such as Host or Name. "+
+			"In PowerShell, quote '@FILE'")
 	flags.Var(&f.alert, "alert", "`NAME` the alert's whole name, in any letter case")
 	flags.Var(&f.object, "object",
 		"`OBJECT` the whole object, such as a disk or a database, as the alert's title shows it, in any letter case")
@@ -95,13 +98,17 @@ func (f *muteFlags) define(flags *pflag.FlagSet) {
 // request converts the flags to a request for a mute. A time without a zone is in the zone of now.
 func (f *muteFlags) request(now time.Time) (request v1.MuteOrder, err error) {
 	selection := v1.MuteSelection{
-		Host:        string(f.host),
 		Alert:       string(f.alert),
 		Object:      string(f.object),
 		Destination: string(f.destination),
 		All:         f.all,
 		Alarms:      f.alarms,
 	}
+	hosts, err := f.hosts.read()
+	if err != nil {
+		return request, err
+	}
+	selection.SetHosts(hosts)
 	request = v1.MuteOrder{MuteSelection: selection, Comment: f.comment}
 	length := string(f.length)
 	from := string(f.from)

@@ -1,12 +1,17 @@
 package main
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"unicode/utf16"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
@@ -81,5 +86,30 @@ func TestAScriptsMuteReadsNoAlertsAndPrintsTheNodesWarning(t *testing.T) {
 		if code != exitOK || !strings.Contains(errs, "warning: secondary has not received it") {
 			t.Errorf("%s: got %d and %q", line, code, errs)
 		}
+	}
+}
+
+func TestHostsComeFromFlagsAndFromFilesAsPowerShellSavesThem(t *testing.T) {
+	var utf16File []byte
+	for _, unit := range utf16.Encode([]rune("\ufeff\"Name\",\"Wave\"\r\n\"münchen01\",\"1\"\r\n\"WEB01\",\"1\"\r\n")) {
+		utf16File = binary.LittleEndian.AppendUint16(utf16File, unit)
+	}
+	dir := t.TempDir()
+	for name, text := range map[string][]byte{"servers.csv": utf16File, "empty.txt": nil} {
+		if err := os.WriteFile(filepath.Join(dir, name), text, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	flag := hostsFlag{"web01", "@" + filepath.Join(dir, "servers.csv"), "db01, db02"}
+	want := []string{"web01", "münchen01", "db01", "db02"}
+	if got, err := flag.read(); err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q and the error %v, want %q", got, err, want)
+	}
+
+	// Without its hosts, this mute would cover every server.
+	_, errs, code := typed("", "mute", "--host", "@"+filepath.Join(dir, "empty.txt"), "--alert", "Disk", "--for", "1h")
+	if code != exitUsage || !strings.Contains(errs, "empty.txt names no host") {
+		t.Errorf("an empty file: got %d and %q", code, errs)
 	}
 }

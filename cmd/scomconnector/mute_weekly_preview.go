@@ -8,6 +8,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/hostname"
 	"scomconnector/poller/kit/human"
 )
 
@@ -72,18 +73,18 @@ func printEndOfPeriods(w io.Writer, plan settings.MutePlan) {
 }
 
 // hasMatchesToPreview reports whether to preview the alerts that the plan matches. It is false if
-// the plan matches every alert, or if its host is invalid for a new mute. The node would reject the
+// the plan matches every alert, or if a host is invalid for a new mute. The node would reject the
 // preview for such a host, and a warning about the settings has already named the cause.
 func hasMatchesToPreview(plan settings.MutePlan) bool {
 	if plan.MatchesEveryAlert() {
 		return false
 	}
-	return plan.Host == "" || settings.CheckMuteHost(plan.Host) == nil
+	return !slices.ContainsFunc(plan.HostNames(), func(host string) bool { return hostname.Check(host) != nil })
 }
 
 func printMatches(w io.Writer, plan settings.MutePlan, preview previewMuteFunc) {
 	// Omit the destination, which may not exist yet. The mute's length does not affect the matches.
-	selection := v1.MuteSelection{Host: plan.Host, Alert: plan.Alert, Object: plan.Object}
+	selection := v1.MuteSelection{Host: plan.Host, Hosts: plan.Hosts, Alert: plan.Alert, Object: plan.Object}
 	p, err := preview(context.Background(), v1.MuteOrder{MuteSelection: selection, Seconds: 60})
 	if err != nil {
 		fmt.Fprintln(w, "It is not known which alerts match:", v1.OneLine(err.Error()))

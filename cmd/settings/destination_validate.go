@@ -126,12 +126,6 @@ func (e *DestinationEntry) checkSharedAddress(r *reader, path string, earlier []
 	}
 }
 
-const unsupportedWildcardMessage = "matches no host name: the only wildcard is *, as in sql* or *.contoso.com"
-
-func hasUnsupportedWildcard(host string) bool {
-	return strings.ContainsAny(host, "%?!$[") || strings.HasPrefix(host, ".")
-}
-
 // checkSelection checks the entry's Computers, and compiles the expressions that select and map its
 // alerts and events.
 func (c *Cluster) checkSelection(r *reader, path string, e *DestinationEntry) {
@@ -142,11 +136,7 @@ func (c *Cluster) checkSelection(r *reader, path string, e *DestinationEntry) {
 		checkExpressions(r, path+".Event", events)
 	}
 
-	for i, name := range e.Computers {
-		if hasUnsupportedWildcard(name) {
-			r.warn(fmt.Sprintf("%s.Computers[%d]", path, i), unsupportedWildcardMessage)
-		}
-	}
+	checkHosts(r, path+".Computers", e.Computers)
 
 	traits := e.traits(StreamAlerts)
 	cfg := normalise.Config{Computers: e.Computers, Shape: traits.Shape, Closes: traits.Closes}

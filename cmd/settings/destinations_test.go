@@ -88,7 +88,7 @@ func TestAllFaultsOfDestinationsAtOnce(t *testing.T) {
 		`f:9: Destinations[5].Filter: unknown field "severty" (nearest: "severity")`,
 		`f:9: Destinations[5].Mapping.a: unknown field "nope"`,
 		`f:9: Destinations[5].Name: "a" is also the name of Destinations[4]`,
-		"f:10: Destinations[6].Computers[0]: is not a host name",
+		"f:10: Destinations[6].Computers[0]: \"",
 		`f:10: Destinations[6].PreviousName: "default" is still the name of a destination, which keeps its cursor`,
 		`f:10: Destinations[6].Streams: without alerts nothing would be sent (accepted: ["alerts"])`,
 		`f:11: Destinations[7].Type: "syslog" is not a valid value ` +

@@ -105,6 +105,7 @@ func TestEveryKeyOfTheClusterFileHasItsRange(t *testing.T) {
 		"Destinations[].Audience: text of at most 1024 bytes", "Destinations[].Resource: text of at most 1024 bytes",
 		`MuteWindows[].Days: days such as "Mon-Fri" or "Sat,Sun"`, `MuteWindows[].Hours: hours such as "08:00-18:00" or "22:00-06:00"`,
 		"MuteWindows[].TimeZone: a zone such as Europe/Berlin, America/New_York or UTC", "MuteWindows[].Host: " + upTo + "256 bytes",
+		`MuteWindows[].Hosts: a list of at most 1000 texts: ["...", "..."]`,
 		"MuteWindows[].Object: " + upTo + "1024 bytes", "MuteWindows[].AtEnd: all, monitors",
 		"MuteWindows[].Alert: " + upTo + "768 bytes", "MuteWindows[].Destination: " + aName, "MuteWindows[].All: " + boolean,
 		"MuteWindows[].Alarms: " + boolean, "MuteWindows[].Comment: " + upTo + "256 bytes",

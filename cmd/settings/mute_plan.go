@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"scomconnector/cmd/settings/weekly"
+	"scomconnector/poller/kit/hostname"
 	"scomconnector/poller/kit/human"
 )
 
@@ -42,8 +43,14 @@ func (p MutePlan) includes(w MuteWindow) bool {
 
 // canonical returns the same value for the usual ways to write one selection.
 func (s MuteSelection) canonical() MuteSelection {
+	hosts := s.HostNames()
+	for i, host := range hosts {
+		hosts[i] = strings.ToLower(strings.TrimSuffix(host, "."))
+	}
+	slices.Sort(hosts)
+
 	return MuteSelection{
-		Host:        strings.ToLower(strings.TrimSuffix(s.Host, ".")),
+		Hosts:       hostname.NewList(slices.Compact(hosts)...),
 		Alert:       strings.ToLower(s.Alert),
 		Object:      strings.ToLower(s.Object),
 		Destination: s.Destination,

@@ -7,25 +7,30 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"scomconnector/cluster/state"
 )
 
 func TestAWindowIsRefusedWithItsCause(t *testing.T) {
 	const times = `"Days": "Mon-Fri", "Hours": "08:00-18:00", "TimeZone": "Europe/Berlin"`
 	const host = `, "Host": "web01"`
 	for window, want := range map[string]string{
-		times + host:                            "",
-		times + `, "Destination": "default"`:    "",
-		times + `, "Alarms": true`:              "",
-		times + `, "All": true`:                 "",
-		times:                                   "mutes nothing",
-		times + `, "Host": "*"`:                 `set "All" to true`,
-		times + host + `, "All": true`:          "cannot be combined",
-		times + `, "Host": "web01, web02"`:      `Host: "web01, web02" is not a host name`,
-		times + `, "Object": "C:"`:              "",
-		times + `, "Object": "C:", "All": true`: "or an Object",
-		times + `, "Host": "web0?"`:             "the only wildcard is *",
-		times + `, "Destination": "pager"`:      `"pager" is not a destination of alerts: choose default`,
-		times + `, "Destination": "my pager"`:   "cannot be used as a name",
+		times + host:                             "",
+		times + `, "Destination": "default"`:     "",
+		times + `, "Alarms": true`:               "",
+		times + `, "All": true`:                  "",
+		times:                                    "mutes nothing",
+		times + `, "Host": "*"`:                  `set "All" to true`,
+		times + host + `, "All": true`:           "cannot be combined",
+		times + `, "Host": "web01, web02"`:       `Host: "web01, web02" is not a host name`,
+		times + `, "Object": "C:"`:               "",
+		times + `, "Object": "C:", "All": true`:  "or an Object",
+		times + `, "Hosts": ["web01", "db*"]`:    "",
+		times + `, "Hosts": ["web01", "*"]`:      `set "All" to true`,
+		times + `, "Hosts": ["web01", "a b"]`:    `Hosts[1]: "a b" is not a host name`,
+		times + `, "Hosts": [], "Alert": "Disk"`: "Hosts: is empty",
+		times + `, "Destination": "pager"`:       `"pager" is not a destination of alerts: choose default`,
+		times + `, "Destination": "my pager"`:    "cannot be used as a name",
 
 		`"Days": "Mo-Fr", "Hours": "08:00-18:00", "TimeZone": "UTC"` + host:                   `"Mo-Fr" is not a day of the week`,
 		`"Days": "", "Hours": "08:00-18:00", "TimeZone": "UTC"` + host:                        "is empty",
@@ -90,7 +95,9 @@ func TestAWindowThatProbablyMeansSomethingElseGetsAWarning(t *testing.T) {
 		{window("Mon 08:00-18:00 Etc/GMT-10", host), `"Etc/GMT-10" means UTC+10`},
 		{window("Mon 08:00-18:00 Etc/GMT+0", host), ""},
 
-		{window(day, `"Host": "web01|web02"`), "each host needs its own mute"},
+		{window(day, `"Host": "web01|web02"`), "an entry of its own"},
+		{window(day, `"Host": "web0?"`), "the only wildcard is *"},
+		{window(morning, `"Hosts": ["a", "b"]`) + window(evening, `"Hosts": ["B", "A"]`), "leaves a gap"},
 		{window(day, `"Host": "web01:5723"`), "leave out the port"},
 		{window(day, `"Host": "web01.contoso.com."`), ""},
 
@@ -109,26 +116,27 @@ func TestAWindowThatProbablyMeansSomethingElseGetsAWarning(t *testing.T) {
 	}
 }
 
-func TestTheHostOfANewMuteIsRefusedWithItsCause(t *testing.T) {
-	for host, want := range map[string]string{
-		"web01.contoso.com.": "",
-		"sql*_b-1":           "",
-		"münchen01":          "",
-		"10.1.2.3":           "",
-		"fe80::1":            "",
-		"web01,web02":        "each host needs its own mute",
-		"web01 web02":        "each host needs its own mute",
-		"web01|web02":        "each host needs its own mute",
-		"'web01'":            "quotation marks",
-		"web01:5723":         "the port",
-		"web01..":            "two dots",
-		"^web01":             "the character '^'",
-		"web\u201101":        `the character '\u2011'`,
-		`CONTOSO\web01`:      "backslash",
+func TestAHostWithAWordProcessorsDashIsRefusedUnlessItIsInUse(t *testing.T) {
+	const window = `"MuteWindows": [{"Days": "Mon", "Hours": "08:00-18:00", "TimeZone": "UTC", %s}]`
+	const destination = `"Destinations": [{"Name": "pagerduty", "Type": "pagerduty", "RoutingKey": "file:key", %s}]`
+	for key, text := range map[string]string{
+		"MuteWindows[0].Host":          fmt.Sprintf(window, `"Host": "web–01"`),
+		"MuteWindows[0].Hosts[1]":      fmt.Sprintf(window, `"Hosts": ["db-01", "web–01"]`),
+		"Destinations[0].Computers[0]": fmt.Sprintf(destination, `"Computers": ["web\u201101", "db-01"]`),
+		"Destinations[0].Filter":       fmt.Sprintf(destination, `"Filter": "host in ['web–01', 'db-01', 'Shop – Europe']"`),
+		"GlobalFilter":                 `"GlobalFilter": "not (host startsWith 'test–')"`,
 	} {
-		err := CheckMuteHost(host)
-		if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("%s: got %v, want %q", host, err, want)
+		c, faults := ParseCluster("f", []byte(with(text)), Options{Dir: t.TempDir()})
+		if len(faults) > 0 {
+			t.Fatalf("%s: got %v, want settings that a node can keep running", key, faults)
+		}
+		invalid := c.InvalidValues()
+		if len(invalid) != 1 || invalid[0].Key != key || !strings.Contains(invalid[0].Message, "type a plain hyphen") {
+			t.Errorf("%s: got %v, want it refused for its dash", key, invalid)
+		}
+		inUse := func() []state.ConfigVersion { return []state.ConfigVersion{{Text: c.Text}} }
+		if excused := c.UnchangedInvalidValues(inUse); len(excused) != 1 {
+			t.Errorf("%s: got %v, want it to pass while it is in use", key, excused)
 		}
 	}
 }
@@ -140,7 +148,9 @@ func TestAnEditOfAWindowsObjectOrEndAffectsThePager(t *testing.T) {
 		return c.DescribeMuteWindows(c.AlertPipelines()[i])
 	}
 
-	for keys, wantSame := range map[string]bool{`, "Object": "C:"`: false, `, "AtEnd": "monitors"`: false, `, "AtEnd": "all"`: true} {
+	for keys, wantSame := range map[string]bool{
+		`, "Object": "C:"`: false, `, "Hosts": ["web02"]`: false, `, "AtEnd": "monitors"`: false, `, "AtEnd": "all"`: true,
+	} {
 		if same := slices.Equal(windowsOfPager(""), windowsOfPager(keys)); same != wantSame {
 			t.Errorf("%s: the windows are the same: got %t, want %t", keys, same, wantSame)
 		}

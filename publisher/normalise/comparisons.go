@@ -11,6 +11,7 @@ import (
 	"github.com/expr-lang/expr/ast"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/hostname"
 )
 
 // A filter that compares a field with a value that it can never have silently selects nothing. So
@@ -72,6 +73,9 @@ func (c *comparisonRewriter) Visit(node *ast.Node) {
 	}
 
 	c.checkUnlikelyTexts(field, comparison)
+	if slices.Contains(hostFields, field) {
+		c.forEachValue(&comparison.Right, c.checkHostDashes)
+	}
 	switch {
 	case enumValues[field] != nil:
 		c.rewriteEnum(node, comparison, field)
@@ -328,6 +332,21 @@ func (c *comparisonRewriter) checkInternalName(field, operator string, n ast.Nod
 		c.warnings = append(c.warnings,
 			fmt.Sprintf("%s is an internal name, which has no blanks, so a display name such as %s will not match: "+
 				"scomconnector trace ID shows an alert's internal names", field, x))
+	}
+}
+
+// hostFields are the fields that hold a computer's name.
+var hostFields = []string{"host", "principalName", "netbiosComputer"}
+
+// checkHostDashes records a host with a word processor's dash as never true. It passes a text with
+// a blank, which may be the name of an object that has no computer, such as "Shop – Europe".
+func (c *comparisonRewriter) checkHostDashes(n *ast.Node) {
+	x, isText := (*n).(*ast.StringNode)
+	if !isText || strings.Contains(strings.TrimSpace(x.Value), " ") {
+		return
+	}
+	if err := hostname.CheckDashes(x.Value); err != nil {
+		c.reportNeverTrue("%s %w", x, err)
 	}
 }
 

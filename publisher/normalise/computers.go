@@ -1,11 +1,8 @@
 package normalise
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"scomconnector/poller/alert"
 )
@@ -17,64 +14,24 @@ type Computer struct {
 	ignoresFinalDot bool
 }
 
-// parseComputer parses a host name in which * stands for any text. The error's text is written to
-// follow the name in a sentence.
-func parseComputer(text string) (Computer, error) {
+// newComputer compiles a host name in which * stands for any text. It accepts every text, because
+// stored settings and mutes must keep working; new ones pass hostname.Check first.
+func newComputer(text string) Computer {
 	text = strings.TrimSpace(text)
-	switch {
-	case text == "":
-		return Computer{}, errors.New("is not a host name: it is empty")
-	case !utf8.ValidString(text):
-		return Computer{}, errors.New("is not a host name: it is not valid UTF-8")
-	case strings.ContainsAny(text, `\/`):
-		return Computer{}, errors.New(
-			"is not a host name: it has a slash or backslash; give only the server, such as web01 or web01.contoso.com")
-	case strings.ContainsAny(text, " ,;"):
-		return Computer{}, errors.New(
-			"is not a host name: give each host an entry of its own; * may replace any part, also a blank")
-	}
-	return Computer{pattern: newWildcardPattern(text), hasNoDomain: !strings.Contains(text, ".")}, nil
+	return Computer{pattern: newWildcardPattern(text), hasNoDomain: !strings.Contains(text, ".")}
 }
 
-// ParseMuteHost is parseComputer, but ignores a final dot, which DNS tools print. It accepts the
-// same texts as parseComputer, because a stored mute whose host is rejected would stop muting.
-func ParseMuteHost(text string) (Computer, error) {
+// NewMuteHost is newComputer, but ignores a final dot, which DNS tools print.
+func NewMuteHost(text string) Computer {
 	name, hasFinalDot := strings.CutSuffix(strings.TrimSpace(text), ".")
-	if !hasFinalDot || name == "" {
-		return parseComputer(text)
-	}
-
-	computer, err := parseComputer(name)
-	computer.ignoresFinalDot = true
-	return computer, err
-}
-
-func compileComputers(texts []string) ([]Computer, []error) {
-	var computers []Computer
-	for i, text := range texts {
-		c, err := parseComputer(text)
-		if err != nil {
-			return nil, []error{&Fault{Key: fmt.Sprintf("Computers[%d]", i), Err: err}}
-		}
-		computers = append(computers, c)
-	}
-	return computers, nil
+	computer := newComputer(name)
+	computer.ignoresFinalDot = hasFinalDot
+	return computer
 }
 
 // IsExactName reports whether c is a literal name, which matches an alert only if it equals one of
 // the alert's ComputerNames, ignoring case.
 func (c Computer) IsExactName() bool { return c.pattern.isLiteral() && !c.ignoresFinalDot }
-
-// MatchesName reports whether c selects the computer with this name in SCOM's list of computers.
-func (c Computer) MatchesName(name string) bool {
-	if c.matches(name) {
-		return true
-	}
-	return c.hasNoDomain && c.matches(withoutDomain(name))
-}
-
-// MatchesAlert reports whether the alert is about the computer.
-func (c Computer) MatchesAlert(a *alert.Alert) bool { return c.MatchesAnyName(ComputerNamesOf(a)) }
 
 // fullNameCount is how many of the ComputerNames are compared with every Computer. The remaining
 // names are compared only with a Computer that has no domain.

@@ -13,6 +13,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/redact"
 )
 
@@ -112,7 +113,7 @@ func Compile(cfg Config) (*Normaliser, error) {
 	}
 	n.events.New = func() any { return new(Event) }
 
-	var faults, mappingFaults, computerFaults []error
+	var faults, mappingFaults []error
 	n.severities, faults = compileSeverities(cfg.SeverityMap)
 	if cfg.EndsAtResolved {
 		n.severities.resolved = n.severities.closed
@@ -133,8 +134,8 @@ func Compile(cfg Config) (*Normaliser, error) {
 		n.selectors = append(n.selectors, s)
 	}
 	n.mapping, mappingFaults = n.language.compileMapping(cfg.Mapping, cfg.Shape)
-	n.computers, computerFaults = compileComputers(cfg.Computers)
-	faults = slices.Concat(faults, mappingFaults, workflowKeyFaults(cfg.Shape, cfg.Closes, n.mapping), computerFaults, n.compileTeams())
+	n.computers = lists.Map(cfg.Computers, newComputer)
+	faults = slices.Concat(faults, mappingFaults, workflowKeyFaults(cfg.Shape, cfg.Closes, n.mapping), n.compileTeams())
 	if len(faults) > 0 {
 		return nil, errors.Join(faults...)
 	}

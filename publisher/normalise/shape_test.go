@@ -110,9 +110,6 @@ func TestComputers(t *testing.T) {
 			t.Errorf("%s: %s: got %v", c.computers, c.a.PrincipalName, got)
 		}
 	}
-	if _, err := normalise.Compile(normalise.Config{Computers: []string{"ok", `CONTOSO\sql01`}}); err == nil || !strings.Contains(err.Error(), "Computers[1]") {
-		t.Errorf("a domain with a backslash: %v", err)
-	}
 }
 
 func TestAWebhooksMappingSeesAnAlarmsHeadlineAndSeverity(t *testing.T) {

@@ -37,8 +37,7 @@ func TestAHostIsCheapToParseAndToMatch(t *testing.T) {
 	a := &alert.Alert{PrincipalName: "web01.contoso.com"}
 	for _, text := range []string{strings.Repeat("w", 250), strings.Repeat("w*", 125), "*01.contoso.*"} {
 		allocations := testing.AllocsPerRun(10, func() {
-			computer, _ := parseComputer(text)
-			computer.MatchesAlert(a)
+			newComputer(text).MatchesAnyName(ComputerNamesOf(a))
 		})
 		if allocations > 1 {
 			t.Errorf("%.20q: got %v allocations, want 1", text, allocations)
@@ -48,15 +47,15 @@ func TestAHostIsCheapToParseAndToMatch(t *testing.T) {
 
 func TestOnlyTheHostOfAMuteIgnoresAFinalDot(t *testing.T) {
 	const typed = "web01.contoso.com."
-	ofMute, _ := ParseMuteHost(typed)
-	ofComputers, _ := parseComputer(typed)
+	ofMute := NewMuteHost(typed)
+	ofComputers := newComputer(typed)
 
 	for name, want := range map[string]bool{"web01.contoso.com": true, typed: true, "web02.contoso.com": false} {
 		a := &alert.Alert{PrincipalName: name}
-		if got := ofMute.MatchesAlert(a); got != want {
+		if got := ofMute.MatchesAnyName(ComputerNamesOf(a)); got != want {
 			t.Errorf("the mute has %s: got %t, want %t", name, got, want)
 		}
-		if got := ofComputers.MatchesAlert(a); got != (name == typed) {
+		if got := ofComputers.MatchesAnyName(ComputerNamesOf(a)); got != (name == typed) {
 			t.Errorf("Computers has %s: got %t", name, got)
 		}
 	}

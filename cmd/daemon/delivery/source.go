@@ -69,11 +69,13 @@ func (r *Runner) AlertSource() (pipeline.Source, error) {
 	return source.Hosts{Source: session.SCOM, Lists: session.Computers, ListTimeout: traceListTimeout}, nil
 }
 
-// HasComputer reports whether any name in SCOM's list of computers matches. It is false if the list
-// cannot be read.
-func (r *Runner) HasComputer(ctx context.Context, matches func(name string) bool) bool {
+// ComputerNames returns the names in SCOM's list of computers, or none if it cannot be read.
+func (r *Runner) ComputerNames(ctx context.Context) []string {
 	session, err := r.Session()
-	return err == nil && session.Computers.HasMatch(ctx, matches)
+	if err != nil {
+		return nil
+	}
+	return session.Computers.Names(ctx)
 }
 
 // Session is the leader's connection to SCOM, with all else that a preview reads from the leader.

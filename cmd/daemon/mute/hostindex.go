@@ -16,69 +16,82 @@ const maxCachedHosts = 20_000
 // hostIndex finds the rules that select an alert's host, at a cost that is independent of the
 // number of muted hosts. All destinations share one hostIndex. It is safe for concurrent use.
 type hostIndex struct {
-	// Each rule about alerts is in one of these three.
-	anyHost  []*Rule
-	byName   map[string][]*Rule // by exact host name, in lower case
-	patterns []*Rule            // rules whose host has a wildcard, or cannot be a key of byName
+	// Each host of a rule about alerts is in one of these three.
+	anyHost  []hostEntry            // rules without hosts
+	byName   map[string][]hostEntry // by exact host name, in lower case
+	patterns []hostEntry            // hosts that have a wildcard, or cannot be a key of byName
 
-	mu          sync.Mutex // guards rulesByHost
-	rulesByHost map[normalise.ComputerNames][]*Rule
+	mu            sync.Mutex // guards entriesByHost
+	entriesByHost map[normalise.ComputerNames][]hostEntry
+}
+
+// hostEntry is one host of a rule.
+type hostEntry struct {
+	rule     *Rule
+	position int // in rule.hosts
 }
 
 func newHostIndex(rules []Rule) *hostIndex {
-	index := &hostIndex{byName: map[string][]*Rule{}, rulesByHost: map[normalise.ComputerNames][]*Rule{}}
+	index := &hostIndex{byName: map[string][]hostEntry{}, entriesByHost: map[normalise.ComputerNames][]hostEntry{}}
 	for i := range rules {
-		r := &rules[i]
-		key, ascii := appendLower(nil, r.Host)
-		switch {
-		case !r.MutesAlerts():
-		case r.host == nil:
-			index.anyHost = append(index.anyHost, r)
-		case r.host.IsExactName() && ascii:
-			index.byName[string(key)] = append(index.byName[string(key)], r)
-		default:
-			index.patterns = append(index.patterns, r)
+		if rules[i].MutesAlerts() {
+			index.add(&rules[i])
 		}
 	}
 	return index
 }
 
-// rulesFor returns the rules that select the alert's host. The result is read-only, and may have
+func (x *hostIndex) add(r *Rule) {
+	if len(r.hosts) == 0 {
+		x.anyHost = append(x.anyHost, hostEntry{rule: r})
+	}
+	for i, name := range r.HostNames() {
+		entry := hostEntry{rule: r, position: i}
+		key, ascii := appendLower(nil, strings.TrimSpace(name))
+		if r.hosts[i].IsExactName() && ascii {
+			x.byName[string(key)] = append(x.byName[string(key)], entry)
+		} else {
+			x.patterns = append(x.patterns, entry)
+		}
+	}
+}
+
+// entriesFor returns the entries that select the alert's host. The result is read-only, and may have
 // a rule twice.
 //
 // The patterns are tried only once for each host, because every destination reads every alert, and
 // a host has many alerts.
-func (x *hostIndex) rulesFor(a *alert.Alert) []*Rule {
+func (x *hostIndex) entriesFor(a *alert.Alert) []hostEntry {
 	names := normalise.ComputerNamesOf(a)
 	if len(x.patterns) == 0 {
-		return x.findRules(names)
+		return x.findEntries(names)
 	}
 
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	rules, cached := x.rulesByHost[names]
+	entries, cached := x.entriesByHost[names]
 	if cached {
-		return rules
+		return entries
 	}
 
-	rules = x.findRules(names)
-	if len(x.rulesByHost) >= maxCachedHosts {
-		clear(x.rulesByHost)
+	entries = x.findEntries(names)
+	if len(x.entriesByHost) >= maxCachedHosts {
+		clear(x.entriesByHost)
 	}
 	for i, name := range names {
 		names[i] = strings.Clone(name) // so that no row stays in memory
 	}
-	x.rulesByHost[names] = rules
-	return rules
+	x.entriesByHost[names] = entries
+	return entries
 }
 
-// findRules is rulesFor without the cache.
-func (x *hostIndex) findRules(names normalise.ComputerNames) []*Rule {
-	rules := slices.Clip(x.anyHost) // so that append copies it
-	addMatching := func(candidates []*Rule) {
-		for _, r := range candidates {
-			if r.host.MatchesAnyName(names) {
-				rules = append(rules, r)
+// findEntries is entriesFor without the cache.
+func (x *hostIndex) findEntries(names normalise.ComputerNames) []hostEntry {
+	entries := slices.Clip(x.anyHost) // so that append copies it
+	addMatching := func(candidates []hostEntry) {
+		for _, entry := range candidates {
+			if entry.rule.hosts[entry.position].MatchesAnyName(names) {
+				entries = append(entries, entry)
 			}
 		}
 	}
@@ -90,7 +103,7 @@ func (x *hostIndex) findRules(names normalise.ComputerNames) []*Rule {
 			addMatching(x.byName[string(key)])
 		}
 	}
-	return rules
+	return entries
 }
 
 // appendLower appends name in lower case. It fails at a non-ASCII character, for which lower case

@@ -49,7 +49,7 @@ func TestAChangeCompilesNoHostAgain(t *testing.T) {
 		t.Fatalf("got %d rules, want a new list of %d", len(after.Rules), MaxActive)
 	}
 	for i, r := range after.Rules {
-		if r.host != before.Rules[i].host {
+		if &r.hosts[0] != &before.Rules[i].hosts[0] {
 			t.Fatalf("the host of mute %s was compiled again", r.ID)
 		}
 	}

@@ -3,12 +3,15 @@ package mute
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/hostname"
+	"scomconnector/publisher/normalise"
 )
 
 // noon is on a Monday.
@@ -84,11 +87,13 @@ func TestTheIndexOfHostsFindsWhatTheRulesMatch(t *testing.T) {
 	name := func() string { return names[random.IntN(len(names))] }
 	matches := 0
 	for range 2000 {
-		list := NewList([]state.Mute{tonight(state.Mute{Host: name(), Alert: "x"})}, nil)
+		list := NewList([]state.Mute{tonight(state.Mute{Host: name(), Hosts: hostname.NewList(name(), name()), Alert: "x"})}, nil)
 		a := alert.Alert{Name: "x", PrincipalName: name(), NetbiosComputer: name(), ObjectPath: name()}
-		want := list.Rules[0].Matches(&a)
+		want := slices.ContainsFunc(list.Rules[0].hosts, func(c normalise.Computer) bool {
+			return c.MatchesAnyName(normalise.ComputerNamesOf(&a))
+		})
 		if got := isMuted(list.ForDestination("a", 1), a, noon); got != want {
-			t.Fatalf("%q and %+v: got %t, want %t", list.Rules[0].Host, a, got, want)
+			t.Fatalf("%q and %+v: got %t, want %t", list.Rules[0].HostNames(), a, got, want)
 		}
 		if want {
 			matches++

@@ -30,6 +30,9 @@ func (a *Actions) Mute(ctx context.Context, o v1.MuteOrder, by string) (v1.Mute,
 	// The author is displayed on other nodes too.
 	by = strings.Replace(by, api.LocalOperator, "somebody on "+a.Node.NodeID, 1)
 	req := muteRequest{ID: newID()[:muteIDLength], Request: o, By: human.Clip(v1.OneLine(by), maxMuteAuthorBytes)}
+	if !o.Hosts.IsZero() {
+		return a.changeMute(ctx, listMuteCall, req)
+	}
 	return a.changeMute(ctx, muteCall, req)
 }
 
@@ -59,7 +62,7 @@ func (a *Actions) addMute(ctx context.Context, req muteRequest, now time.Time) (
 	}); i >= 0 {
 		return a.listedMute(stored[i], now), nil
 	}
-	if err := checkMuteCapacity(stored, now); err != nil {
+	if err := checkMuteCapacity(stored, m, now); err != nil {
 		return v1.Mute{}, err
 	}
 

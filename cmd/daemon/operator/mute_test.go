@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/mute"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/hostname"
 )
 
 // mutePair is a leader, primary, and a standby that share one state.
@@ -25,8 +27,9 @@ type mutePair struct {
 	leader  *rpc.Peers
 	standby *Actions
 
-	lostAnswers int   // so many answers of the leader do not arrive
-	refusal     error // of each proposal
+	isLeaderOlder bool
+	lostAnswers   int   // so many answers of the leader do not arrive
+	refusal       error // of each proposal
 }
 
 var pairMembers = []cluster.Member{{NodeID: "primary", Role: cluster.Primary}, {NodeID: "secondary", Role: cluster.Secondary}}
@@ -75,7 +78,7 @@ func (p *mutePair) Propose(_ context.Context, op state.Op) (state.Result, error)
 }
 
 func (p *mutePair) View() cluster.View {
-	return cluster.View{Leader: "primary", Leading: true, Members: []cluster.MemberView{{Member: pairMembers[0]}}}
+	return cluster.View{Leader: "primary", Leading: true, Members: []cluster.MemberView{{Member: pairMembers[0], IsOlder: p.isLeaderOlder}}}
 }
 
 func (p *mutePair) Request(ctx context.Context, _ string, request []byte) ([]byte, error) {
@@ -196,5 +199,44 @@ func TestAnOrderWithAnotherObjectOrEndIsNoRepeat(t *testing.T) {
 		if got := p.state.Mutes(); len(got) != 3 {
 			t.Errorf("got %+v, want three mutes", got)
 		}
+	})
+}
+
+func muteOfList(hosts ...string) v1.MuteOrder {
+	return v1.MuteOrder{MuteSelection: v1.MuteSelection{Hosts: hostname.NewList(hosts...), Alert: "Disk is full"}, Seconds: 3600}
+}
+
+func TestAnOlderLeaderIsNeverSentAListOfHosts(t *testing.T) {
+	inMutePair(t, func(t *testing.T, p *mutePair) {
+		p.isLeaderOlder = true
+		_, muteErr := p.mute(muteOfList("web01", "web02"))
+		_, previewErr := p.standby.PreviewMute(t.Context(), muteOfList("web01", "web02"))
+		for _, err := range []error{muteErr, previewErr} {
+			if !strings.Contains(fmt.Sprint(err), "primary, runs an older version") {
+				t.Errorf("got %v, want a refusal that names the leader", err)
+			}
+		}
+
+		p.mustMute(muteOfHost("web01", time.Hour))
+		if all := p.state.Mutes(); len(all) != 1 {
+			t.Errorf("got %+v, want only the mute of one host", all)
+		}
+	})
+}
+
+func TestTheListsOfAllMutesHaveALimit(t *testing.T) {
+	inMutePair(t, func(t *testing.T, p *mutePair) {
+		var last v1.Mute
+		for i := range mute.MaxActiveHosts / hostname.MaxListed {
+			last = p.mustMute(muteOfList(numberedHosts(fmt.Sprint("wave", i, "-%d"), hostname.MaxListed)...))
+		}
+		if _, err := p.mute(muteOfList("web01", "web02")); !strings.Contains(fmt.Sprint(err), "15,002 hosts") {
+			t.Errorf("got %v, want a refusal at the limit", err)
+		}
+
+		if _, err := p.standby.EndMute(t.Context(), last.ID, "ann"); err != nil {
+			t.Fatal(err)
+		}
+		p.mustMute(muteOfList("web01", "web02"))
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"scomconnector/api"
@@ -23,7 +24,15 @@ const (
 	// A node of the previous release sends these calls for a mute with an object or AtEndMonitors.
 	extendedMuteCall        rpc.Call[muteRequest, muteResponse] = "extended mute"
 	previewExtendedMuteCall rpc.Call[muteRequest, muteResponse] = "preview extended mute"
+
+	// A mute with Hosts has its own calls, because the previous release would ignore that field, and
+	// mute every host.
+	listMuteCall        rpc.Call[muteRequest, muteResponse] = "list mute"
+	previewListMuteCall rpc.Call[muteRequest, muteResponse] = "preview list mute"
 )
+
+// newMuteCalls are the calls that the previous release does not serve.
+var newMuteCalls = []rpc.Call[muteRequest, muteResponse]{listMuteCall, previewListMuteCall}
 
 // muteRequest is idempotent, so it may be repeated, even to the next leader.
 type muteRequest struct {
@@ -128,7 +137,16 @@ func (a *Actions) callLeaderForMute(
 
 	mayBeDone := false
 	for {
-		leader := a.View().Leader
+		view := a.View()
+		leader := view.Leader
+		isOlderLeader := func(m cluster.MemberView) bool { return m.NodeID == leader && m.IsOlder }
+		if slices.Contains(newMuteCalls, call) && slices.ContainsFunc(view.Members, isOlderLeader) {
+			return muteResponse{}, &api.HintedError{
+				Err:  fmt.Errorf("%w: the leader, %s, runs an older version, which cannot do that", api.ErrStalled, leader),
+				Hint: "upgrade it first; until then, add a mute for each host",
+			}
+		}
+
 		resp, err := call.RequestFromLeader(ctx, a.Peers, req)
 		rejection := cmp.Or(resp.Rejection, &muteRejection{})
 		switch {
@@ -146,7 +164,8 @@ func (a *Actions) callLeaderForMute(
 		if retry.Sleep(ctx, jobPollInterval) {
 			continue
 		}
-		if mayBeDone && call != previewMuteCall {
+		isPreview := call == previewMuteCall || call == previewListMuteCall
+		if mayBeDone && !isPreview {
 			return resp, &api.HintedError{
 				Err:  fmt.Errorf("%w: the leader has not confirmed it", api.ErrUnknownOutcome),
 				Hint: "see scomconnector mute list, or send the same request again at once: it is not done twice",

@@ -18,7 +18,8 @@ const maxSuggestedObjects = 5
 // objectSuggestions collects the objects that a mute's author may have meant.
 type objectSuggestions struct {
 	typed         string            // the mute's object, in lower case
-	withoutObject mute.Rule         // selects the alerts whose objects are candidates
+	withoutObject *mute.Matcher     // selects the alerts whose objects are candidates
+	isSiteWide    bool              // withoutObject selects every alert
 	nearest       []suggestedObject // best first
 }
 
@@ -27,9 +28,13 @@ type suggestedObject struct {
 	distance int // from the typed object
 }
 
-func newObjectSuggestions(s settings.MuteSelection) (*objectSuggestions, error) {
-	rule, err := mute.NewRule(settings.MuteSelection{Host: s.Host, Alert: s.Alert, All: true})
-	return &objectSuggestions{typed: strings.ToLower(s.Object), withoutObject: rule}, err
+func newObjectSuggestions(s settings.MuteSelection) *objectSuggestions {
+	withoutObject := settings.MuteSelection{Host: s.Host, Hosts: s.Hosts, Alert: s.Alert, All: true}
+	return &objectSuggestions{
+		typed:         strings.ToLower(s.Object),
+		withoutObject: mute.NewMatcher(withoutObject),
+		isSiteWide:    withoutObject.MatchesEveryAlert(),
+	}
 }
 
 func (s *objectSuggestions) add(a *alert.Alert) {
@@ -43,7 +48,7 @@ func (s *objectSuggestions) add(a *alert.Alert) {
 
 	candidate := suggestedObject{name: name, distance: s.distanceTo(name)}
 	isSimilar := candidate.distance <= len(s.typed)/3
-	if s.withoutObject.MatchesEveryAlert() && !isSimilar { // any five objects of a whole site would not help
+	if s.isSiteWide && !isSimilar { // any five objects of a whole site would not help
 		return
 	}
 

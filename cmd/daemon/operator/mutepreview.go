@@ -15,6 +15,7 @@ import (
 	"scomconnector/cmd/daemon/mute"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/hostname"
 	"scomconnector/poller/kit/human"
 	"scomconnector/publisher/normalise"
 )
@@ -38,7 +39,11 @@ func (a *Actions) PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePrevi
 	}
 	ctx, cancel := context.WithTimeout(ctx, previewTimeout)
 	defer cancel()
-	resp, err := a.callLeaderForMute(ctx, previewMuteCall, muteRequest{ID: newID(), Request: o})
+	call := previewMuteCall
+	if !o.Hosts.IsZero() {
+		call = previewListMuteCall
+	}
+	resp, err := a.callLeaderForMute(ctx, call, muteRequest{ID: newID(), Request: o})
 	if err != nil {
 		return v1.MutePreview{}, err
 	}
@@ -57,7 +62,7 @@ func (a *Actions) servePreviewMute(ctx context.Context, req muteRequest) (muteRe
 		now := muteClock()
 		m, err := a.plannedMute(req.Request, now)
 		if err == nil {
-			err = checkMuteCapacity(a.State.Mutes(), now)
+			err = checkMuteCapacity(a.State.Mutes(), m, now)
 		}
 		if err != nil {
 			return nil, muteRejectionResponse(err)
@@ -68,10 +73,7 @@ func (a *Actions) servePreviewMute(ctx context.Context, req muteRequest) (muteRe
 }
 
 func (a *Actions) runPreview(ctx context.Context, m v1.Mute, now time.Time) muteResponse {
-	matches, err := newMuteMatches(m)
-	if err != nil {
-		return muteRejectionResponse(invalidMuteError("%w", err))
-	}
+	matches := newMuteMatches(m)
 	if !m.MutesAlerts() {
 		return muteResponse{Preview: &matches.preview}
 	}
@@ -85,20 +87,18 @@ func (a *Actions) runPreview(ctx context.Context, m v1.Mute, now time.Time) mute
 	}
 
 	preview := &matches.preview
-	if preview.Open+preview.Closed == 0 && preview.Unread == "" {
-		preview.HostListed = a.isHostListed(ctx, m.Host)
-		if matches.objects != nil {
-			preview.Objects = matches.objects.names()
-		}
+	if preview.Unread != "" {
+		return muteResponse{Preview: preview}
+	}
+	noMatches := preview.Open+preview.Closed == 0
+	if noMatches && matches.objects != nil {
+		preview.Objects = matches.objects.names()
+	}
+	isDoubtfulHost := m.Host != "" && noMatches
+	if isDoubtfulHost || !m.Hosts.IsZero() {
+		matches.checkHosts(a.delivery.ComputerNames(ctx))
 	}
 	return muteResponse{Preview: preview}
-}
-
-// isHostListed reports whether the host is in SCOM's list of computers. It is false for an empty
-// host, and if the list cannot be read.
-func (a *Actions) isHostListed(ctx context.Context, host string) bool {
-	computer, err := normalise.ParseMuteHost(host)
-	return err == nil && a.delivery.HasComputer(ctx, computer.MatchesName)
 }
 
 // readRecent calls onRow for each open or recently changed alert. Only one preview reads at a time,
@@ -135,40 +135,65 @@ var errTooManyMatches = fmt.Errorf("the count stopped at %s", human.Number(maxPr
 
 // muteMatches builds a preview from SCOM's rows.
 type muteMatches struct {
-	preview       v1.MutePreview
-	rule          mute.Rule
-	shortHostRule *mute.Rule         // rule without the host's domain; nil if it has none
-	objects       *objectSuggestions // nil if the mute has no object
-	seen          map[alert.ID]bool
+	preview    v1.MutePreview
+	selection  *mute.Matcher
+	shortHosts *mute.Matcher      // selection with only the hosts that have a domain, and without it; may be nil
+	objects    *objectSuggestions // nil if the mute has no object
+	hasAlert   []bool             // for each host of the mute, whether any alert is about it
+	seen       map[alert.ID]bool
 }
 
-func newMuteMatches(m v1.Mute) (*muteMatches, error) {
+func newMuteMatches(m v1.Mute) *muteMatches {
 	s := settings.MuteSelection(m.MuteSelection)
-	rule, err := mute.NewRule(s)
-	if err != nil {
-		return nil, err
-	}
+	hosts := s.HostNames()
 	matches := &muteMatches{
-		preview: v1.MutePreview{Mute: m, Alerts: []v1.MuteMatch{}},
-		rule:    rule,
-		seen:    map[alert.ID]bool{},
+		preview:   v1.MutePreview{Mute: m, Alerts: []v1.MuteMatch{}},
+		selection: mute.NewMatcher(s),
+		hasAlert:  make([]bool, len(hosts)),
+		seen:      map[alert.ID]bool{},
 	}
 	if s.Object != "" {
-		matches.objects, err = newObjectSuggestions(s)
-		if err != nil {
-			return nil, err
+		matches.objects = newObjectSuggestions(s)
+	}
+	if short := shortNames(hosts); len(short) > 0 {
+		s.Host = ""
+		s.Hosts = hostname.NewList(short...)
+		matches.shortHosts = mute.NewMatcher(s)
+	}
+	return matches
+}
+
+// shortNames returns the names without their domains. It leaves out hosts that have no domain, and
+// those whose short name would match every host.
+func shortNames(hosts []string) (short []string) {
+	for _, host := range hosts {
+		name, _, hasDomain := strings.Cut(host, ".")
+		_, addrErr := netip.ParseAddr(strings.TrimSuffix(host, "."))
+		if hasDomain && addrErr != nil && !settings.MatchesEveryHost(name) {
+			short = append(short, name)
 		}
 	}
+	return short
+}
 
-	name, _, hasDomain := strings.Cut(s.Host, ".")
-	_, addrErr := netip.ParseAddr(strings.TrimSuffix(s.Host, "."))
-	if !hasDomain || addrErr == nil || strings.Trim(name, "*") == "" {
-		return matches, nil
+// checkHosts compares the mute's hosts with the names in SCOM's list of computers.
+func (m *muteMatches) checkHosts(computers []string) {
+	p := &m.preview
+	isListed := make([]bool, len(m.hasAlert))
+	for _, name := range computers {
+		m.selection.MarkHosts(&alert.Alert{Computer: name}, isListed)
 	}
-	s.Host = name
-	short, err := mute.NewRule(s)
-	matches.shortHostRule = &short
-	return matches, err
+	p.HostListed = !slices.Contains(isListed, false)
+
+	for i, host := range p.Mute.Hosts.Names() { // newMute never sets both Host and Hosts
+		if !isListed[i] && !m.hasAlert[i] {
+			p.UnknownHosts = append(p.UnknownHosts, host)
+		}
+	}
+	if len(computers) == 0 && len(p.UnknownHosts) > 0 {
+		p.UnknownHosts = nil
+		p.HostsUnchecked = true
+	}
 }
 
 func (m *muteMatches) add(row alert.Row) error {
@@ -176,12 +201,13 @@ func (m *muteMatches) add(row alert.Row) error {
 	if a == nil || m.seen[a.ID] {
 		return nil
 	}
+	m.selection.MarkHosts(a, m.hasAlert)
 	switch {
-	case m.rule.Matches(a):
+	case m.selection.Matches(a):
 		m.count(a)
 	case m.isMissingDomain(a):
 		m.preview.Missed++
-		m.preview.ShortHost = m.shortHostRule.Host
+		m.preview.ShortHost = m.shortHostOf(a)
 	default:
 		if m.objects != nil {
 			m.objects.add(a)
@@ -198,7 +224,15 @@ func (m *muteMatches) add(row alert.Row) error {
 // isMissingDomain reports whether the mute misses the alert only because the alert's host has no
 // domain. A host with the same name in another domain does not count.
 func (m *muteMatches) isMissingDomain(a *alert.Alert) bool {
-	return m.shortHostRule != nil && m.shortHostRule.Matches(a) && !strings.Contains(normalise.HostOf(a), ".")
+	return m.shortHosts != nil && m.shortHosts.Matches(a) && !strings.Contains(normalise.HostOf(a), ".")
+}
+
+// shortHostOf returns the host to give so that the mute includes an alert that it misses.
+func (m *muteMatches) shortHostOf(a *alert.Alert) string {
+	if name, _, _ := strings.Cut(m.preview.Mute.Host, "."); name != "" {
+		return name
+	}
+	return strings.Clone(human.Clip(normalise.HostOf(a), hostname.MaxBytes)) // the row's memory is reused
 }
 
 func (m *muteMatches) count(a *alert.Alert) {

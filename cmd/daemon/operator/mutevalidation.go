@@ -2,6 +2,7 @@ package operator
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -11,6 +12,7 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/mute"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/hostname"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/lists"
 )
@@ -29,8 +31,8 @@ func newMute(o v1.MuteOrder, cfg *settings.Cluster, now time.Time) (state.Mute, 
 	if err := checkMuteTexts(o); err != nil {
 		return state.Mute{}, err
 	}
+	o.SetHosts(hostname.Distinct(o.HostNames()))
 	selection := settings.MuteSelection(o.MuteSelection)
-	selection.Host = strings.TrimSpace(selection.Host)
 	selection.Alert = strings.TrimSpace(selection.Alert)
 	selection.Object = strings.TrimSpace(selection.Object)
 	if err := checkMuteSelection(selection, cfg); err != nil {
@@ -48,6 +50,7 @@ func newMute(o v1.MuteOrder, cfg *settings.Cluster, now time.Time) (state.Mute, 
 		From:          from,
 		Until:         until,
 		Host:          selection.Host,
+		Hosts:         selection.Hosts,
 		Alert:         selection.Alert,
 		Object:        selection.Object,
 		Destination:   selection.Destination,
@@ -59,15 +62,18 @@ func newMute(o v1.MuteOrder, cfg *settings.Cluster, now time.Time) (state.Mute, 
 }
 
 func checkMuteTexts(o v1.MuteOrder) error {
+	if err := hostname.NewList(o.HostNames()...).CheckSize(); err != nil {
+		return invalidMuteError("the list %w", err)
+	}
 	for _, field := range []struct {
 		name, text string
 		maxBytes   int
 		selects    bool
 	}{
-		{name: "the host", text: o.Host, maxBytes: settings.MaxMuteHost, selects: true},
+		{name: "the host", text: o.Host, maxBytes: hostname.MaxBytes, selects: true},
 		{name: "the alert's name", text: o.Alert, maxBytes: settings.MaxMuteAlert, selects: true},
 		{name: "the object", text: o.Object, maxBytes: settings.MaxMuteObject, selects: true},
-		{name: "the destination", text: o.Destination, maxBytes: settings.MaxMuteHost, selects: true},
+		{name: "the destination", text: o.Destination, maxBytes: hostname.MaxBytes, selects: true},
 		{name: "the comment", text: o.Comment, maxBytes: settings.MaxMuteComment},
 	} {
 		blank := field.text != "" && strings.TrimSpace(field.text) == ""
@@ -87,9 +93,10 @@ func checkMuteTexts(o v1.MuteOrder) error {
 }
 
 func checkMuteSelection(s settings.MuteSelection, cfg *settings.Cluster) error {
-	if s.Host != "" {
-		if err := settings.CheckMuteHost(s.Host); err != nil {
-			return invalidMuteError("%q %w", settings.ClipRedacted(s.Host), err)
+	hosts := s.HostNames()
+	for _, host := range hosts {
+		if err := hostname.Check(host); err != nil {
+			return invalidMuteError("%q %w", settings.ClipRedacted(host), err)
 		}
 	}
 	if s.Destination != "" {
@@ -98,7 +105,7 @@ func checkMuteSelection(s settings.MuteSelection, cfg *settings.Cluster) error {
 		}
 	}
 
-	narrowed := s.Host != "" || s.Alert != "" || s.Object != ""
+	narrowed := s.HasHosts() || s.Alert != "" || s.Object != ""
 	matchesAllImplicitly := s.MatchesEveryAlert() && !s.All
 	switch {
 	case !s.MutesAlerts() && !s.Alarms:
@@ -107,8 +114,9 @@ func checkMuteSelection(s settings.MuteSelection, cfg *settings.Cluster) error {
 	case s.All && narrowed:
 		return invalidMuteError("--all means every alert, so it cannot be combined with a host, an alert's name or an object")
 	case matchesAllImplicitly && s.Destination == "":
+		widest := hosts[slices.IndexFunc(hosts, settings.MatchesEveryHost)]
 		return invalidMuteError("the host %q matches every alert: give a narrower host, or use --all with scomconnector mute",
-			settings.ClipRedacted(s.Host))
+			settings.ClipRedacted(widest))
 	case matchesAllImplicitly && len(cfg.AlertPipelines()) == 1:
 		return invalidMuteError(
 			"%s is the only destination of alerts, so no alert would be sent anywhere: if you mean that, use --all",
@@ -169,13 +177,26 @@ func mutePeriod(o v1.MuteOrder, now time.Time) (from, until time.Time, err error
 	return from, until, err
 }
 
-func checkMuteCapacity(stored []state.Mute, now time.Time) error {
-	unended := lists.Count(stored, func(m state.Mute) bool { return now.Before(m.Until) })
-	if unended < mute.MaxActive {
+// checkMuteCapacity returns an error if there is no room for the added mute.
+func checkMuteCapacity(stored []state.Mute, added state.Mute, now time.Time) error {
+	unended := lists.Filter(stored, func(m state.Mute) bool { return now.Before(m.Until) })
+	hosts := added.Hosts.Len()
+	for _, m := range unended {
+		hosts += m.Hosts.Len()
+	}
+
+	var err error
+	switch {
+	case len(unended) >= mute.MaxActive:
+		err = invalidMuteError("%d mutes have not ended, and %d is the limit", len(unended), mute.MaxActive)
+	case !added.Hosts.IsZero() && hosts > mute.MaxActiveHosts:
+		err = invalidMuteError("the mutes that have not ended would list %s hosts, and %s is the limit",
+			human.Number(hosts), human.Number(mute.MaxActiveHosts))
+	default:
 		return nil
 	}
 	return &api.HintedError{
-		Err:  invalidMuteError("%d mutes have not ended, and %d is the limit", unended, mute.MaxActive),
+		Err:  err,
 		Hint: "remove some with scomconnector mute remove; one mute with * in its host can cover many servers",
 	}
 }

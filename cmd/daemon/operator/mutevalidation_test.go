@@ -2,6 +2,7 @@ package operator
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/hostname"
 )
 
 const (
@@ -151,4 +153,30 @@ func TestAMuteEndsWithinThirtyDays(t *testing.T) {
 			t.Errorf("%+v: got %v to %v, want %v to %v", c.order, from, until, c.from, c.until)
 		}
 	}
+}
+
+func TestAListOfHostsIsCheckedLikeOneHost(t *testing.T) {
+	cfg := parsedSettings(t, twoDestinations)
+	for _, c := range []struct {
+		hosts []string
+		want  string
+	}{
+		{hosts: numberedHosts("web%d", 1000)},
+		{hosts: numberedHosts("web%d", 1001), want: "1,001 hosts, and may have 1,000"},
+		{hosts: numberedHosts("web%0250d", 200), want: "50,600 bytes in all"},
+		{hosts: []string{"web01", "web–02"}, want: `"web–02" is not a host name`},
+		{hosts: []string{"web01", "*"}, want: `the host "*" matches every alert`},
+		{hosts: []string{" "}, want: "it is empty"},
+	} {
+		o := v1.MuteOrder{MuteSelection: v1.MuteSelection{Hosts: hostname.NewList(c.hosts...), Alarms: true}, Seconds: 60}
+		_, err := newMute(o, cfg, orderTime)
+		checkRefusal(t, o, err, c.want)
+	}
+}
+
+func numberedHosts(format string, count int) (hosts []string) {
+	for i := range count {
+		hosts = append(hosts, fmt.Sprintf(format, i))
+	}
+	return hosts
 }

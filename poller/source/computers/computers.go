@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -160,12 +161,12 @@ func (c *Lists) Has(group, name string) bool {
 	return l.names[name]
 }
 
-// HasMatch reports whether the callback returns true for any name in the list of all computers. The
-// names are in lower case. The result is false if the list cannot be read.
+// Names returns the names in the list of all computers, in lower case. There are none if the list
+// cannot be read.
 //
-// If the list is not cached, HasMatch reads it without caching it. A cached list would be renewed
+// If the list is not cached, Names reads it without caching it. A cached list would be renewed
 // forever, and its faults would appear in the status although no alert needs it.
-func (c *Lists) HasMatch(ctx context.Context, matches func(name string) bool) bool {
+func (c *Lists) Names(ctx context.Context) []string {
 	var names map[string]bool
 	c.mu.Lock()
 	if l := c.lists[AllComputers]; l != nil {
@@ -176,12 +177,7 @@ func (c *Lists) HasMatch(ctx context.Context, matches func(name string) bool) bo
 	if names == nil {
 		names, _ = c.read(ctx, AllComputers) // after a failure there are no names
 	}
-	for name := range names {
-		if matches(name) {
-			return true
-		}
-	}
-	return false
+	return slices.Collect(maps.Keys(names))
 }
 
 // State describes a group's list. It is the zero value for a list that was never needed.

@@ -137,14 +137,14 @@ func TestOnlyAChangeOfANameThatWasAskedForIsARevision(t *testing.T) {
 func TestASearchUsesAWantedListAndStartsNoRenewals(t *testing.T) {
 	atSite(t, func(t *testing.T, s *site) {
 		isSQL07 := func(name string) bool { return name == "sql07.contoso.corp" }
-		if !s.HasMatch(t.Context(), isSQL07) {
+		if !slices.ContainsFunc(s.Names(t.Context()), isSQL07) {
 			t.Error("the search missed a listed computer")
 		}
 		s.poll(time.Hour)
 		s.expectRequests(t, 0)
 
 		s.Await(t.Context(), computers.AllComputers, time.Minute)
-		if !s.HasMatch(t.Context(), isSQL07) {
+		if !slices.ContainsFunc(s.Names(t.Context()), isSQL07) {
 			t.Error("the search missed a computer of the wanted list")
 		}
 		s.expectRequests(t, 0, 60)

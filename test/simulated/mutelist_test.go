@@ -1,0 +1,102 @@
+package simulated
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/hostname"
+)
+
+func onHosts(hosts ...string) v1.MuteSelection {
+	return v1.MuteSelection{Hosts: hostname.NewList(hosts...)}
+}
+
+func (w *world) assertNotSent(ids ...string) {
+	w.t.Helper()
+	for _, id := range ids {
+		if _, came := w.lams[0].Latest(id); came {
+			w.t.Errorf("the muted alert %s was sent", id)
+		}
+	}
+}
+
+func (w *world) awaitSentToLAM(id string) {
+	w.t.Helper()
+	w.await("the alert "+id+" is sent", time.Minute, func() bool { _, came := w.lams[0].Latest(id); return came })
+}
+
+func TestAMuteOfAThousandHostsSurvivesAFailoverAndSparesOtherHosts(t *testing.T) {
+	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
+		w.formed()
+		hosts := []string{"sql*"}
+		for i := range hostname.MaxListed - 1 {
+			hosts = append(hosts, fmt.Sprintf("web%03d.production.emea.contoso-international.com", i))
+		}
+		m := w.orderedMute("secondary", onHosts(hosts...))
+		first := w.group.Raise(disk(hosts[1]))
+		w.awaitHeldBack("primary", 1)
+
+		w.crash("primary")
+		last := w.group.Raise(disk(strings.ToUpper(hosts[len(hosts)-1])))
+		byPattern := w.group.Raise(disk("sql07.contoso.com"))
+		w.awaitSentToLAM(w.group.Raise(disk("web000.fabrikam.com")))
+		w.awaitHeldBack("secondary", 3)
+		w.assertNotSent(first, last, byPattern)
+
+		if _, err := w.operator("secondary").EndMute(w.t.Context(), m.ID); err != nil {
+			w.t.Fatal(err)
+		}
+		w.awaitDelivered(time.Minute)
+	})
+}
+
+func TestAWindowMutesEachOfItsHosts(t *testing.T) {
+	const window = `"MuteWindows": [{"Days": "Mon-Sun", "Hours": "00:00-23:00", "TimeZone": "UTC", "Hosts": ["web01", "sql07"]}],`
+	inWorld(t, site{settings: window + quick}, func(w *world) {
+		muted := []string{w.group.Raise(disk("web01.contoso.com")), w.group.Raise(disk("sql07.contoso.com"))}
+		w.awaitSentToLAM(w.group.Raise(disk("web02.contoso.com")))
+		w.awaitHeldBack("primary", 2)
+		w.assertNotSent(muted...)
+	})
+}
+
+func TestThePreviewOfAListNamesTheHostsThatSCOMDoesNotKnow(t *testing.T) {
+	inWorld(t, site{settings: quick}, func(w *world) {
+		w.group.SetComputers("WEB01.contoso.com", "web02.contoso.com", "sql07.contoso.com")
+		w.group.Raise(disk("switch1.contoso.com"))
+		w.awaitDelivered(time.Minute)
+
+		p := w.previewedMute("primary", onHosts("web01", "wbe02", "sql*", "switch1", "web02.fabrikam.com"))
+		if want := []string{"wbe02", "web02.fabrikam.com"}; p.Open != 1 || !slices.Equal(p.UnknownHosts, want) {
+			w.t.Errorf("got %+v, want one alert, and %q unknown", p, want)
+		}
+		w.textHas(fmt.Sprint(p.Warnings()), "2 of the 5 hosts: wbe02 and web02.fabrikam.com.")
+
+		if p = w.previewedMute("primary", onHosts("web01", "web02")); len(p.Warnings()) > 0 {
+			w.t.Errorf("got %q, want no warning of quiet servers", p.Warnings())
+		}
+	})
+}
+
+func TestTheMuteFormTakesAPastedTable(t *testing.T) {
+	inWorld(t, site{settings: quick}, func(w *world) {
+		w.group.SetComputers("web01.contoso.com", "web02.contoso.com", "web03.contoso.com")
+		w.raise(1)
+		w.awaitDelivered(time.Minute)
+		paste := func(text string) string {
+			_, result := w.submitAct("primary", "/act/new-mute", url.Values{"host": {text}, "alert": {"Disk"}, "for": {"1 hour"}})
+			return result
+		}
+
+		w.textHas(paste("web01\tann\r\nweb02\tbob"), "nothing was muted", "no heading says which has the hosts", "web02 bob")
+		w.textHas(paste("Server\r\n"), "nothing was muted", "names no host")
+		w.textHas(paste("Owner\tServer\r\nann\tweb01\r\nann\tweb02\r\nbob\tweb03\r\nbob\twbe04\r\n"),
+			"on web01, web02 and 2 more", "1 of the 4 hosts: wbe04.")
+		w.textHas(mainText(w.get("primary", "/mutes")), "web01 web02 web03 wbe04")
+	})
+}
