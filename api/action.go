@@ -59,6 +59,7 @@ var pageActions = map[string]operatorAction{
 	"mute":           muteAction,
 	"new-mute":       newMuteAction,
 	"end-mute":       endMuteAction,
+	"extend-mute":    extendMuteAction,
 }
 
 // plan serves the plan of the order in the URL. A refusal is part of the plan, so 404 means only

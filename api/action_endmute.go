@@ -9,6 +9,7 @@ import (
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 // endMuteAction ends a mute early. A mute's ID may be typed in any letter case.
@@ -27,22 +28,36 @@ var endMuteAction = operatorAction{
 	},
 }
 
-func planEndMute(_ *server, status v1.Status, f formValues) ([]string, error) {
-	i := slices.IndexFunc(status.Mutes, func(m v1.Mute) bool { return strings.EqualFold(m.ID, f["id"]) })
+// findOperatorsMute returns the mute with this ID, if this node may change it.
+func findOperatorsMute(status v1.Status, id string) (v1.Mute, error) {
+	mute, found := lists.Find(status.Mutes, func(m v1.Mute) bool { return strings.EqualFold(m.ID, id) })
 	switch {
 	case status.Role == "Witness":
-		return nil, ErrWitnessMute
-	case i < 0:
-		return nil, fmt.Errorf("%w: %q; it may have ended already", ErrMuteNotFound, human.Clip(f["id"], 40))
-	case status.Mutes[i].Schedule != "":
-		return nil, fmt.Errorf("%w: %s is in MuteWindows (%s)", ErrMuteWindow, status.Mutes[i].ID, status.Mutes[i].Schedule)
+		return v1.Mute{}, ErrWitnessMute
+	case !found:
+		return v1.Mute{}, fmt.Errorf("%w: %q; it may have ended already", ErrMuteNotFound, human.Clip(id, 40))
+	case mute.Schedule != "":
+		return v1.Mute{}, fmt.Errorf("%w: %s is in MuteWindows (%s)", ErrMuteWindow, mute.ID, mute.Schedule)
 	}
+	return mute, nil
+}
 
-	mute := status.Mutes[i]
+// describeMute returns the sentences with which a plan for an existing mute begins.
+func describeMute(mute v1.Mute) []string {
 	text := []string{fmt.Sprintf("Mute `%s` covers %s.", mute.ID, mute.MuteSelection)}
 	if mute.Comment != "" {
 		text = append(text, fmt.Sprintf("Its comment is %q.", mute.Comment))
 	}
+	return text
+}
+
+func planEndMute(_ *server, status v1.Status, f formValues) ([]string, error) {
+	mute, err := findOperatorsMute(status, f["id"])
+	if err != nil {
+		return nil, err
+	}
+
+	text := describeMute(mute)
 	if !mute.Active {
 		return append(text, "It would begin at "+human.UTC(mute.From)+". It is cancelled, and no alert is sent because of that."), nil
 	}

@@ -43,6 +43,9 @@ const (
 	maxMuteComment = 256
 )
 
+// muteEndsItself is the next step after a mute was set or extended.
+const muteEndsItself = "Nothing: it ends by itself. To end it earlier, use the Mutes page."
+
 // muteLength is one of the durations that the form offers.
 type muteLength struct {
 	label  string
@@ -139,21 +142,33 @@ func (s *server) addMutePreview(ctx context.Context, form *page.MuteForm, select
 	form.Preview = &preview
 }
 
-// muteChoices are the fields that every form for a new mute has.
-func muteChoices(_ v1.Status, f formValues) []page.Choice {
-	length := page.Choice{Name: "for", Label: "For how long", Selected: defaultMuteLength}
+// muteLengthChoice returns the field that chosenMuteLength reads.
+func muteLengthChoice(label string, f formValues) page.Choice {
+	length := page.Choice{Name: "for", Label: label, Selected: defaultMuteLength}
 	length.Options = lists.Map(muteLengths, func(l muteLength) string { return l.label })
 	if slices.Contains(length.Options, f["for"]) {
 		length.Selected = f["for"]
 	}
+	return length
+}
 
+func chosenMuteLength(f formValues) (time.Duration, error) {
+	chosen, found := lists.Find(muteLengths, func(l muteLength) bool { return l.label == f["for"] })
+	if !found {
+		return 0, fmt.Errorf("%w: %q is not one of the form's durations", errBadRequest, human.Clip(f["for"], 40))
+	}
+	return chosen.length, nil
+}
+
+// muteChoices are the fields that every form for a new mute has.
+func muteChoices(_ v1.Status, f formValues) []page.Choice {
 	ending := page.Choice{Name: "end", Label: "When the mute ends", Radios: muteEndings, Selected: string(v1.AtEndAll)}
 	if f["end"] == string(v1.AtEndMonitors) {
 		ending.Selected = f["end"]
 	}
 
 	return []page.Choice{
-		length,
+		muteLengthChoice("For how long", f),
 		ending,
 		{Name: "author", Label: "Your name", Selected: f["author"], MaxLength: maxOperatorName, Required: true},
 		{Name: "comment", Label: "Comment (optional)", Selected: f["comment"], MaxLength: maxMuteComment},
@@ -189,16 +204,15 @@ func (s *server) addMuteFromForm(r *http.Request, by string, selection v1.MuteSe
 	added.outcome = page.Outcome{
 		Text:    human.Join(" ", period, page.MuteEnding(mute), v1.RepeatsNote),
 		Warning: mute.Warning,
-		Next:    "Nothing: it ends by itself. To end it earlier, use the Mutes page.",
+		Next:    muteEndsItself,
 	}
 	return added, nil
 }
 
 func newMuteOrder(selection v1.MuteSelection, f formValues) (v1.MuteOrder, error) {
-	i := slices.IndexFunc(muteLengths, func(l muteLength) bool { return l.label == f["for"] })
-	if i < 0 {
-		return v1.MuteOrder{}, fmt.Errorf("%w: %q is not one of the form's durations",
-			errBadRequest, human.Clip(f["for"], 40))
+	length, err := chosenMuteLength(f)
+	if err != nil {
+		return v1.MuteOrder{}, err
 	}
 	atEnd := v1.AtEnd(cmp.Or(f["end"], string(v1.AtEndAll)))
 	if atEnd != v1.AtEndAll && atEnd != v1.AtEndMonitors {
@@ -209,7 +223,7 @@ func newMuteOrder(selection v1.MuteSelection, f formValues) (v1.MuteOrder, error
 	return v1.MuteOrder{
 		MuteSelection: selection,
 		Comment:       f["comment"],
-		Seconds:       int64(muteLengths[i].length / time.Second),
+		Seconds:       int64(length / time.Second),
 		AtEnd:         atEnd,
 	}, nil
 }

@@ -111,6 +111,9 @@ type Actions interface {
 	// that has already ended is left unchanged. The error may wrap ErrMuteNotFound or
 	// ErrMuteWindow.
 	EndMute(ctx context.Context, id, by string) (v1.Mute, error)
+	// ExtendMute moves the end of a mute that has not ended to a later time. The error may wrap
+	// ErrMuteNotFound or ErrNotExtended.
+	ExtendMute(ctx context.Context, id string, until time.Time) (v1.Mute, error)
 	// PreviewMute validates a request as Mute does, and reports which alerts match. It waits up to
 	// 8 s for SCOM, and succeeds even if SCOM is unreachable.
 	PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePreview, error)

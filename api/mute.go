@@ -8,11 +8,14 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// Errors of Actions.Mute, EndMute and PreviewMute.
+// Errors of Actions.Mute, EndMute, ExtendMute and PreviewMute.
 var (
 	// ErrInvalidMute means that the mute cannot be created. The wrapping error gives the reason.
 	ErrInvalidMute = newStatusError(http.StatusUnprocessableEntity, "nothing was muted",
 		"correct this, and mute again; scomconnector mute --help says what a mute can select")
+	// ErrNotExtended means that the mute cannot have the new end. The wrapping error gives the reason.
+	ErrNotExtended = newStatusError(http.StatusUnprocessableEntity, "the mute was not extended",
+		"a mute that has not ended can get a later end, at most 30 days from now")
 	// ErrMuteNotFound means that no mute has the ID, which the wrapping error names.
 	ErrMuteNotFound = newStatusError(http.StatusNotFound, "there is no such mute",
 		"scomconnector mute list and /api/v1/mutes list the mutes")

@@ -40,6 +40,10 @@ func (*node) EndMute(_ context.Context, id, _ string) (v1.Mute, error) {
 	return v1.Mute{ID: id, MuteSelection: v1.MuteSelection{Host: "web01"}, From: before(time.Hour), Until: before(0), HeldBack: new(2)}, nil
 }
 
+func (*node) ExtendMute(_ context.Context, id string, until time.Time) (v1.Mute, error) {
+	return v1.Mute{ID: id, Until: until}, nil
+}
+
 func (n *node) PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePreview, error) {
 	n.previews.Add(1)
 	m, err := n.Mute(ctx, o, "")

@@ -75,6 +75,7 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	write(http.MethodPost, "/api/v1/mutes", writeTimeout, withJSONBody(s.addMute))
 	write(http.MethodPost, "/api/v1/mutes/preview", remoteTimeout, withJSONBody(s.previewMute))
 	r.Handle("/api/v1/mutes/{id}", s.actionRoute(endMuteAction)).Methods(http.MethodDelete)
+	r.Handle("/api/v1/mutes/{id}/extend", s.actionRoute(extendMuteAction)).Methods(http.MethodPost)
 	write(http.MethodPost, "/api/v1/try", remoteTimeout, withJSONBody(s.try))
 	write(http.MethodPost, "/api/v1/maintenance", writeTimeout, withJSONBody(s.maintain))
 	write(http.MethodPost, "/api/v1/transfer", writeTimeout, withJSONBody(s.transferTo))

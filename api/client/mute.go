@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"time"
 
 	v1 "scomconnector/api/v1"
 )
@@ -22,6 +23,13 @@ func (c *Client) Mute(ctx context.Context, o v1.MuteOrder) (v1.Mute, error) {
 // EndMute ends a mute now. The open alerts that it held back are then normally sent; see v1.AtEnd.
 func (c *Client) EndMute(ctx context.Context, id string) (v1.Mute, error) {
 	return fetch[v1.Mute](ctx, c, request{method: http.MethodDelete, path: "/api/v1/mutes/" + url.PathEscape(id)})
+}
+
+// ExtendMute moves a mute's end to a later time. The mute keeps its ID. It is safe to repeat the call.
+func (c *Client) ExtendMute(ctx context.Context, id string, until time.Time) (v1.Mute, error) {
+	query := url.Values{"until": {until.UTC().Format(time.RFC3339Nano)}}
+	path := "/api/v1/mutes/" + url.PathEscape(id) + "/extend?" + query.Encode()
+	return fetch[v1.Mute](ctx, c, request{method: http.MethodPost, path: path})
 }
 
 // PreviewMute validates a request as Mute does, and reports which of SCOM's alerts match. It

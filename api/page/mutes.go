@@ -29,6 +29,7 @@ type muteRow struct {
 	HeldBackText string // the number of muted alerts, in words; empty if only alarms are muted
 	EndingText   string // see MuteEnding
 	EndURL       string // empty for a weekly window, and on a witness
+	ExtendURL    string // set if EndURL is
 }
 
 func (f Frame) muteRows(mutes []v1.Mute) []muteRow {
@@ -37,6 +38,7 @@ func (f Frame) muteRows(mutes []v1.Mute) []muteRow {
 		rows[i] = muteRow{Mute: m, What: m.String(), HeldBackText: v1.HeldBackText(m), EndingText: MuteEnding(m)}
 		if m.Schedule == "" && f.CanMute() {
 			rows[i].EndURL = "/act/end-mute?id=" + url.QueryEscape(m.ID)
+			rows[i].ExtendURL = "/act/extend-mute?id=" + url.QueryEscape(m.ID)
 		}
 	}
 	return rows

@@ -125,7 +125,7 @@ type Mute struct {
 	// reminder the mute postpones. An alert under several mutes counts for the mute that ends last.
 	// HeldBack is nil if the leader has not reported a count.
 	HeldBack *int `json:"heldBack,omitempty"`
-	// Warning is set only in the response that adds or ends the mute, for example if a node has not
+	// Warning is set only in the response that changes the mute, for example if a node has not
 	// received that change. It is not a slice, because a Mute must stay comparable.
 	Warning string `json:"warning,omitempty"`
 }

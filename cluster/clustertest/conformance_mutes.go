@@ -39,6 +39,13 @@ func testMutesReachAll(t *testing.T, s Suite, c *Cluster) {
 	}
 	awaitMutes("the mute", mute)
 
+	stale := mute
+	mute.Until = now.Add(2 * time.Hour)
+	mute.Revision++
+	propose(first, state.SetMute{Mute: mute}, nil)
+	propose(last, state.SetMute{Mute: stale}, nil)
+	awaitMutes("its later end", mute)
+
 	mute.Until = now
 	propose(last, state.SetMute{Mute: mute}, nil)
 	awaitMutes("its earlier end", mute)

@@ -196,3 +196,21 @@ func TestTheLargestMuteFitsIntoACommand(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestAnExtensionSurvivesAMergeUntilItIsEnded(t *testing.T) {
+	extended := muteOf("a", 8)
+	extended.Revision = 1
+	ended := extended
+	ended.Until = t0
+	for _, c := range []struct{ stale, want Mute }{{stale: muteOf("a", 2), want: extended}, {stale: extended, want: ended}} {
+		for _, order := range [][]Mute{{c.stale, c.want}, {c.want, c.stale}} {
+			winner, yielded := started(t), started(t)
+			mustApply(t, winner, 1, SetMute{Mute: order[0]})
+			mustApply(t, yielded, 1, SetMute{Mute: order[1]})
+			keep(t, winner, Merge("primary", yielded, t0))
+			if got, _ := winner.Mute("a"); got != c.want {
+				t.Errorf("%+v: got %+v, want %+v", order, got, c.want)
+			}
+		}
+	}
+}

@@ -41,6 +41,7 @@ A mute ends within 30 days. For one that returns each week, use MuteWindows in t
 			Use:   "list",
 			Short: "list the mutes and weekly windows, and how many open alerts are sent when each ends",
 		}, listMutes),
+		newMuteExtendCommand(),
 		newMuteRemoveCommand(),
 	)
 	var typed muteFlags

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 	"unicode/utf16"
 
 	v1 "scomconnector/api/v1"
@@ -59,6 +60,9 @@ func TestMutingAServerFromTheCommandLine(t *testing.T) {
 	eventually(t, "the list counts the alert", func() bool {
 		return strings.Contains(says("", "mute list", exitOK, m.ID, "disk swap"), "do not close themselves")
 	})
+	says("n\n", "mute extend --for 2h "+m.ID, exitFail, "Its present end is", "Nothing was changed.")
+	says("", "mute extend --for 2h --yes "+m.ID, exitOK, "now lasts until "+formatMuteTime(m.Until.Add(2*time.Hour)))
+	says("", "mute extend --for 40d --yes "+m.ID, exitFail, "more than 30 days")
 	says("n\n", "mute remove "+m.ID, exitFail, "1 open alert is then sent.", "More reminders follow", "do not close themselves", "Nothing was changed.")
 	says("y\n", "mute remove "+strings.ToUpper(m.ID), exitOK, "has ended. It held back 1 open alert.")
 	says("", "mute remove --yes "+m.ID, exitFail, "may have ended already")

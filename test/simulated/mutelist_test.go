@@ -100,3 +100,24 @@ func TestTheMuteFormTakesAPastedTable(t *testing.T) {
 		w.textHas(mainText(w.get("primary", "/mutes")), "web01 web02 web03 wbe04")
 	})
 }
+
+func TestAnExtendedMuteHoldsItsAlertsBackUntilItsNewEnd(t *testing.T) {
+	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
+		w.formed()
+		m := w.orderMute(onHosts("web01", "web02"), 2*time.Minute, "patching")
+		held := w.group.Raise(disk("web01.contoso.com"))
+		w.awaitHeldBack("secondary", 1)
+
+		button := w.linkTo(w.get("secondary", "/mutes"), "/act/extend-mute")
+		_, result := w.submitAct("secondary", button, url.Values{"for": {"30 minutes"}})
+		w.textHas(result, "Mute "+m.ID+" now lasts until")
+		w.pass(time.Until(m.Until) + time.Minute)
+		w.awaitHeldBack("secondary", 1)
+		w.crash("primary")
+		w.pass(time.Until(m.Until) + 29*time.Minute)
+		w.assertNotSent(held)
+
+		w.pass(time.Minute)
+		w.awaitSentToLAM(held)
+	})
+}

@@ -48,7 +48,8 @@ func (w *Watcher) mutedDestinations(cfg *settings.Cluster) func(destination stri
 
 	byID := map[string]state.Mute{}
 	for _, m := range slices.Concat(w.mutes, w.replicatedMutes()) {
-		// Either copy may be outdated. A mute can only be shortened, so the earlier end applies.
+		// Either copy may be outdated. The earlier end applies, because a needless alarm is better
+		// than a missed one.
 		if other, known := byID[m.ID]; !known || m.Until.Before(other.Until) {
 			byID[m.ID] = state.Mute{
 				ID:              m.ID,

@@ -41,6 +41,11 @@ func (a *Actions) EndMute(ctx context.Context, id, _ string) (v1.Mute, error) {
 	return a.changeMute(ctx, endMuteCall, muteRequest{ID: id})
 }
 
+// ExtendMute implements api.Actions.
+func (a *Actions) ExtendMute(ctx context.Context, id string, until time.Time) (v1.Mute, error) {
+	return a.changeMute(ctx, extendMuteCall, muteRequest{ID: id, Request: v1.MuteOrder{Until: until}})
+}
+
 func (a *Actions) addMute(ctx context.Context, req muteRequest, now time.Time) (v1.Mute, error) {
 	if known, found := a.State.Mute(req.ID); found {
 		if !sameAuthor(known, req.By, req.Request.Comment) {
@@ -103,6 +108,28 @@ func (a *Actions) endMute(ctx context.Context, req muteRequest, now time.Time) (
 	shown.Until = now
 	shown.Active = false
 	return shown, a.storeMute(ctx, m, now)
+}
+
+// extendMute keeps the mute's ID, so that a script that has set the mute can still end it.
+func (a *Actions) extendMute(ctx context.Context, req muteRequest, now time.Time) (v1.Mute, error) {
+	m, found := a.State.Mute(req.ID)
+	if !found {
+		return v1.Mute{}, a.unknownMuteError(req.ID, now)
+	}
+	until := req.Request.Until.UTC().Truncate(time.Millisecond)
+	if err := checkExtension(m, until, now); err != nil {
+		return v1.Mute{}, err
+	}
+	if until.Equal(m.Until) { // a repeated call whose response was lost
+		return a.listedMute(m, now), nil
+	}
+
+	m.Until = until
+	m.Revision++
+	if err := a.storeMute(ctx, m, now); err != nil {
+		return v1.Mute{}, err
+	}
+	return a.listedMute(m, now), nil
 }
 
 // unknownMuteError explains that id is a weekly window, which no command can end, or does not

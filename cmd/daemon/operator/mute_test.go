@@ -240,3 +240,32 @@ func TestTheListsOfAllMutesHaveALimit(t *testing.T) {
 		p.mustMute(muteOfList("web01", "web02"))
 	})
 }
+
+func TestAMuteIsExtendedOnceAndOnlyWhileItLasts(t *testing.T) {
+	inMutePair(t, func(t *testing.T, p *mutePair) {
+		m := p.mustMute(muteOfHost("web01", time.Hour))
+		refused := func(until time.Time, want string) {
+			t.Helper()
+			_, err := p.standby.ExtendMute(t.Context(), m.ID, until)
+			if !errors.Is(err, api.ErrNotExtended) || !strings.Contains(err.Error(), want) {
+				t.Errorf("got %v, want %q", err, want)
+			}
+		}
+		refused(m.Until.Add(-time.Second), "before its present end")
+		refused(m.From.Add(mute.MaxDuration+time.Minute), "more than 30 days")
+
+		p.lostAnswers = 1
+		until := m.Until.Add(time.Hour)
+		if got, err := p.standby.ExtendMute(t.Context(), m.ID, until); err != nil || !got.Until.Equal(until) {
+			t.Fatalf("got %+v and the error %v, want the end %s", got, err, until)
+		}
+		if all := p.state.Mutes(); len(all) != 1 || all[0].Revision != 1 {
+			t.Errorf("got %+v, want one mute that was extended once", all)
+		}
+
+		if _, err := p.standby.EndMute(t.Context(), m.ID, "ann"); err != nil {
+			t.Fatal(err)
+		}
+		refused(until.Add(time.Hour), "it has ended")
+	})
+}

@@ -19,6 +19,7 @@ import (
 const (
 	muteCall        rpc.Call[muteRequest, muteResponse] = "mute"
 	endMuteCall     rpc.Call[muteRequest, muteResponse] = "end mute"
+	extendMuteCall  rpc.Call[muteRequest, muteResponse] = "prolong mute"
 	previewMuteCall rpc.Call[muteRequest, muteResponse] = "preview mute"
 
 	// A node of the previous release sends these calls for a mute with an object or AtEndMonitors.
@@ -32,7 +33,7 @@ const (
 )
 
 // newMuteCalls are the calls that the previous release does not serve.
-var newMuteCalls = []rpc.Call[muteRequest, muteResponse]{listMuteCall, previewListMuteCall}
+var newMuteCalls = []rpc.Call[muteRequest, muteResponse]{listMuteCall, previewListMuteCall, extendMuteCall}
 
 // muteRequest is idempotent, so it may be repeated, even to the next leader.
 type muteRequest struct {
@@ -57,13 +58,14 @@ type muteRejection struct {
 }
 
 var muteErrorsByCode = map[string]error{
-	"order":       api.ErrInvalidMute,
-	"no mute":     api.ErrMuteNotFound,
-	"window":      api.ErrMuteWindow,
-	"witness":     api.ErrWitnessMute,
-	"stalled":     api.ErrStalled,
-	faultTermOver: api.ErrNoLeader,
-	faultUnknown:  api.ErrUnknownOutcome,
+	"order":        api.ErrInvalidMute,
+	"not extended": api.ErrNotExtended,
+	"no mute":      api.ErrMuteNotFound,
+	"window":       api.ErrMuteWindow,
+	"witness":      api.ErrWitnessMute,
+	"stalled":      api.ErrStalled,
+	faultTermOver:  api.ErrNoLeader,
+	faultUnknown:   api.ErrUnknownOutcome,
 }
 
 func (r *muteRejection) Error() string { return r.Text }
@@ -82,8 +84,8 @@ func muteRejectionResponse(err error) muteResponse {
 	return muteResponse{Rejection: &r}
 }
 
-// changeMute makes the leader add or end a mute, and waits briefly for this node to apply the
-// change.
+// changeMute makes the leader add, extend or end a mute, and waits briefly for this node to apply
+// the change.
 func (a *Actions) changeMute(
 	ctx context.Context, call rpc.Call[muteRequest, muteResponse], req muteRequest,
 ) (v1.Mute, error) {
@@ -93,7 +95,7 @@ func (a *Actions) changeMute(
 	}
 	awaitBriefly(ctx, func() bool {
 		m, found := a.State.Mute(resp.Mute.ID)
-		return found && !m.Until.After(resp.Mute.Until)
+		return found && m.Until.Equal(resp.Mute.Until)
 	})
 	m := *resp.Mute
 	m.Warning = a.partitionWarning(call)
@@ -143,7 +145,7 @@ func (a *Actions) callLeaderForMute(
 		if slices.Contains(newMuteCalls, call) && slices.ContainsFunc(view.Members, isOlderLeader) {
 			return muteResponse{}, &api.HintedError{
 				Err:  fmt.Errorf("%w: the leader, %s, runs an older version, which cannot do that", api.ErrStalled, leader),
-				Hint: "upgrade it first; until then, add a mute for each host",
+				Hint: "upgrade it first; until then, a mute has one host, and cannot be extended",
 			}
 		}
 

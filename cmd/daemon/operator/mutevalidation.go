@@ -177,6 +177,20 @@ func mutePeriod(o v1.MuteOrder, now time.Time) (from, until time.Time, err error
 	return from, until, err
 }
 
+// checkExtension returns an error unless until can become the mute's end. An ended mute stays
+// ended, because it would otherwise hide the closes of the alerts that were sent meanwhile.
+func checkExtension(m state.Mute, until, now time.Time) error {
+	switch {
+	case !now.Before(m.Until):
+		return fmt.Errorf("%w: it has ended at %s, so set a new mute", api.ErrNotExtended, human.UTC(m.Until))
+	case until.Before(m.Until):
+		return fmt.Errorf("%w: %s is before its present end, %s", api.ErrNotExtended, human.UTC(until), human.UTC(m.Until))
+	case until.After(now.Add(mute.MaxDuration)):
+		return fmt.Errorf("%w: %s is more than %d days from now", api.ErrNotExtended, human.UTC(until), maxMuteDays)
+	}
+	return nil
+}
+
 // checkMuteCapacity returns an error if there is no room for the added mute.
 func checkMuteCapacity(stored []state.Mute, added state.Mute, now time.Time) error {
 	unended := lists.Filter(stored, func(m state.Mute) bool { return now.Before(m.Until) })
