@@ -19,19 +19,22 @@ type access struct {
 	readToken      token
 	operatorToken  token
 	callbackToken  token
+	muteToken      token
 	noTokenFrom    []netip.Prefix
 	localAddresses func() ([]net.Addr, error) // the IP addresses of this machine
 	hostNames      func() []string            // the host names of this cluster's nodes, and of ConnectorUrl
 }
 
-// authorizeReader checks that a request has read access. It accepts the operator token too, so that
-// the command line needs only one token.
+// authorizeReader checks that a request has read access. It accepts the operator token and the mute
+// token too, so that the command line needs only one token.
 func (s *server) authorizeReader(r *http.Request) error {
 	given := bearerOrBasicToken(r)
 	if s.isListed(r) || s.checkToken(r, "read", s.readToken, given) || s.checkToken(r, "operator", s.operatorToken, given) {
 		return nil
 	}
 	switch {
+	case s.hasMuteToken(r):
+		return nil
 	case s.readToken.isUnusable():
 		return fmt.Errorf("Auth.ReadTokenFile: %w", errTokenFile)
 	case s.readToken.isConfigured():

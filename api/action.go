@@ -25,6 +25,8 @@ type operatorAction struct {
 	// do performs the action. by names the operator.
 	do      func(s *server, r *http.Request, by string, f formValues) (writeResult, error)
 	timeout time.Duration // for do; 0 means writeTimeout
+	// If muteToken allows that token, do must call checkMuteScope before it mutes anything.
+	muteToken muteTokenPolicy
 
 	title  string // of the page
 	button string // the label of the submit button
@@ -96,7 +98,8 @@ func (s *server) planOrder(ctx context.Context, action operatorAction, f formVal
 
 // actionRoute returns the API's handler for an action whose order is in the URL.
 func (s *server) actionRoute(action operatorAction) http.Handler {
-	return s.requireOperator(cmp.Or(action.timeout, writeTimeout), func(r *http.Request, by string) (writeResult, error) {
+	timeout := cmp.Or(action.timeout, writeTimeout)
+	return s.requireWriter(action.muteToken, timeout, func(r *http.Request, by string) (writeResult, error) {
 		return action.do(s, r, by, urlValues(r))
 	})
 }

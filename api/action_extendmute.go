@@ -18,6 +18,7 @@ var extendMuteAction = operatorAction{
 	targetFields: []string{"id"},
 	button:       "Extend it",
 	plan:         planExtendMute,
+	muteToken:    allowsMuteToken,
 	choices: func(_ v1.Status, f formValues) []page.Choice {
 		return []page.Choice{muteLengthChoice("For how much longer", f)}
 	},
@@ -40,6 +41,9 @@ func (s *server) extendMute(r *http.Request, _ string, f formValues) (writeResul
 	failed := writeResult{auditText: "extend mute " + human.Clip(v1.OneLine(f["id"]), 40)}
 	mute, err := findOperatorsMute(s.deps.Status(), f["id"])
 	if err != nil {
+		return failed, err
+	}
+	if err := checkMuteScope(r.Context(), mute.MuteSelection); err != nil {
 		return failed, err
 	}
 	until, err := extendedEnd(mute, f)

@@ -52,7 +52,8 @@ func (s *server) submitActionForm(w http.ResponseWriter, r *http.Request) {
 func (s *server) performForm(
 	w http.ResponseWriter, r *http.Request, action operatorAction, form formValues, formErr error,
 ) (code int, outcome *page.Outcome) {
-	result, err := s.executeWrite(r, form["token"], form["token"] != "", cmp.Or(action.timeout, writeTimeout),
+	given := form["token"]
+	result, err := s.executeWrite(r, given, given != "", action.muteToken, cmp.Or(action.timeout, writeTimeout),
 		func(r *http.Request, by string) (result writeResult, err error) {
 			err = formErr
 			if err == nil {
@@ -67,7 +68,7 @@ func (s *server) performForm(
 	if err == nil {
 		return http.StatusOK, &result.outcome
 	}
-	if !s.mayRead(r) && !s.operatorToken.matches(form["token"]) {
+	if !s.mayRead(r) && !s.operatorToken.matches(given) && !s.muteToken.matches(given) {
 		writeError(w, err)
 		return 0, nil
 	}
@@ -136,12 +137,18 @@ func formHint(err error, hint string) string {
 	return hint
 }
 
-func (s *server) formAccess(r *http.Request) page.Access {
-	return page.Access{
+func (s *server) formAccess(r *http.Request, policy muteTokenPolicy) page.Access {
+	access := page.Access{
 		Barred:    s.formDeniedReason(r),
 		AsksToken: s.operatorToken.isConfigured(),
 		TokenFile: s.operatorTokenFile,
 	}
+	if policy == allowsMuteToken && s.muteToken.isConfigured() {
+		access.TakesMuteToken = true
+		access.AsksToken = access.AsksToken || access.Barred != ""
+		access.Barred = ""
+	}
+	return access
 }
 
 // renderAction writes an action's page. outcome is nil until the form has been submitted.
@@ -153,7 +160,7 @@ func (s *server) renderAction(
 		Title:   action.title,
 		Outcome: outcome,
 		Hidden:  formValues{},
-		Access:  s.formAccess(r),
+		Access:  s.formAccess(r, action.muteToken),
 		Path:    r.URL.EscapedPath(),
 	}
 	for _, name := range action.targetFields {

@@ -23,6 +23,7 @@ var muteAction = operatorAction{
 	targetFields: []string{"host", "alert", "object", "sent"},
 	button:       "Mute",
 	plan:         planMute,
+	muteToken:    allowsMuteToken,
 	details:      (*server).muteDetails,
 	detailFields: []string{"scope", previewField},
 	choices:      muteChoices,
@@ -124,12 +125,13 @@ func (s *server) muteDetails(r *http.Request, f formValues) (*page.MuteForm, err
 // neither a client with only read access nor another site's page in an operator's browser may cause
 // it.
 func (s *server) mayPreviewMute(r *http.Request) bool {
-	return r.Method == http.MethodGet && !isCrossOrigin(r) && s.isOperator(r)
+	isOwnPage := r.Method == http.MethodGet && !isCrossOrigin(r)
+	return isOwnPage && (s.isOperator(r) || s.hasMuteToken(r))
 }
 
 // addMutePreview adds the alerts that match selection to the form. It reads all open alerts from
-// SCOM, so it must be called only for an operator. A failure is only noted in the form, because
-// another selection may still work.
+// SCOM, so it must be called only for a client that may mute. A failure is only noted in the form,
+// because another selection may still work.
 func (s *server) addMutePreview(ctx context.Context, form *page.MuteForm, selection v1.MuteSelection) {
 	// The duration does not affect which alerts match.
 	order := v1.MuteOrder{MuteSelection: selection, Seconds: int64(time.Hour / time.Second)}

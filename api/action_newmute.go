@@ -13,12 +13,13 @@ import (
 // newMuteAction mutes a selection that the operator types in, such as a server that has no alert
 // yet.
 var newMuteAction = operatorAction{
-	title:   "New mute",
-	button:  "Mute",
-	timeout: remoteTimeout, // addTypedMute also queries SCOM for the matching alerts
-	plan:    planMute,
-	choices: newMuteChoices,
-	do:      (*server).addTypedMute,
+	title:     "New mute",
+	button:    "Mute",
+	timeout:   remoteTimeout, // addTypedMute also queries SCOM for the matching alerts
+	plan:      planMute,
+	muteToken: allowsMuteToken,
+	choices:   newMuteChoices,
+	do:        (*server).addTypedMute,
 }
 
 func newMuteChoices(status v1.Status, f formValues) []page.Choice {
@@ -52,7 +53,7 @@ func newMuteChoices(status v1.Status, f formValues) []page.Choice {
 }
 
 // addTypedMute adds the mute, and then shows which alerts it matches, so that a typing error is
-// noticed. They cannot be shown earlier, because that query needs the operator token, which arrives
+// noticed. They cannot be shown earlier, because that query needs a token, which arrives
 // only with the submitted form.
 func (s *server) addTypedMute(r *http.Request, by string, f formValues) (writeResult, error) {
 	selection := v1.MuteSelection{

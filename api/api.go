@@ -21,6 +21,8 @@ import (
 type Config struct {
 	// If a token is nil, only requests from this machine have its rights.
 	ReadToken, OperatorToken, CallbackToken TokenFunc
+	// MuteToken grants nothing if it is nil.
+	MuteToken TokenFunc
 	// NoTokenFrom lists the clients that need no read or callback token.
 	NoTokenFrom []netip.Prefix
 	Location    *time.Location // the default time zone of the pages; if nil, the machine's
@@ -142,6 +144,7 @@ func New(cfg Config, deps Deps) http.Handler {
 			readToken:      token{cfg.ReadToken},
 			operatorToken:  token{cfg.OperatorToken},
 			callbackToken:  token{cfg.CallbackToken},
+			muteToken:      token{cfg.MuteToken},
 			noTokenFrom:    cfg.NoTokenFrom,
 			localAddresses: cfg.Addresses,
 			hostNames:      deps.HostNames,

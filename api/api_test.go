@@ -34,6 +34,7 @@ type node struct {
 	leads     bool
 	operators string // token
 	callers   string // token
+	muters    string // token
 	addresses func() ([]net.Addr, error)
 	settings  fakeSettings
 	parked    fakeParked
@@ -68,6 +69,7 @@ func (n *node) handler(token string) http.Handler {
 		listed = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 	}
 	return New(Config{NoTokenFrom: listed, ReadToken: secret(token), OperatorToken: secret(n.operators), CallbackToken: secret(n.callers),
+		MuteToken:         secret(n.muters),
 		OperatorTokenFile: "/etc/scomconnector/operator-token", Location: time.FixedZone("CET", 3600), Addresses: n.addresses}, Deps{
 		Status: n.current, ReadinessProblems: func() []string { return n.ready }, LivenessProblems: func() []string { return n.unfit },
 		IsLeader: func() bool { return n.leads }, Gatherer: reg,

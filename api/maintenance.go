@@ -128,7 +128,7 @@ func (s *server) renderMaintenance(w http.ResponseWriter, r *http.Request, code 
 		Node:         f["node"],
 		Action:       f["action"],
 		Sticky:       outcome != nil && outcome.Refused && f.isTicked("sticky"),
-		Access:       s.formAccess(r),
+		Access:       s.formAccess(r, operatorOnly),
 		Code:         s.codes.issue(maintenanceActions["maintenance"].formID(f), r.RemoteAddr),
 		TakeoverCode: s.codes.issue(maintenanceActions["takeover"].formID(f), r.RemoteAddr),
 	})

@@ -34,9 +34,13 @@ func (s *server) mutes(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (s *server) addMute(r *http.Request, by string, o v1.MuteOrder) (writeResult, error) {
+	failed := writeResult{auditText: "mute " + requestedSelection(o)}
+	if err := checkMuteScope(r.Context(), o.MuteSelection); err != nil {
+		return failed, err
+	}
 	mute, err := s.deps.Actions.Mute(r.Context(), o, by)
 	if err != nil {
-		return writeResult{auditText: "mute " + requestedSelection(o)}, err
+		return failed, err
 	}
 	auditText := fmt.Sprintf("mute %s set: %s, from %s until %s",
 		mute.ID, mute.MuteSelection, human.UTC(mute.From), human.UTC(mute.Until))
@@ -50,11 +54,12 @@ func (s *server) addMute(r *http.Request, by string, o v1.MuteOrder) (writeResul
 }
 
 func (s *server) previewMute(r *http.Request, _ string, o v1.MuteOrder) (writeResult, error) {
+	auditText := "preview of a mute of " + requestedSelection(o) + "; nothing was changed"
+	if err := checkMuteScope(r.Context(), o.MuteSelection); err != nil {
+		return writeResult{auditText: auditText}, err
+	}
 	preview, err := s.deps.Actions.PreviewMute(r.Context(), o)
-	return writeResult{
-		body:      preview,
-		auditText: "preview of a mute of " + requestedSelection(o) + "; nothing was changed",
-	}, err
+	return writeResult{body: preview, auditText: auditText}, err
 }
 
 // requestedSelection describes the selection of an unvalidated request for the audit log.

@@ -50,13 +50,13 @@ func TestOpenAPINamesTheTokenOfEveryRoute(t *testing.T) {
 	}
 	for route, schemes := range routes {
 		if slices.Contains(schemes, "readToken") {
-			schemes = append(schemes, "operatorToken")
+			schemes = append(schemes, "operatorToken", "muteToken")
 		}
 		// Each token is its scheme's name.
-		for _, given := range []string{"unknown", "readToken", "operatorToken", "callbackToken"} {
-			n := &node{status: healthy(), operators: "operatorToken", callers: "callbackToken"}
+		for _, given := range []string{"unknown", "readToken", "operatorToken", "callbackToken", "muteToken"} {
+			n := &node{status: healthy(), operators: "operatorToken", callers: "callbackToken", muters: "muteToken"}
 			w := route.ask(n.handler("readToken"), header("Authorization", "Bearer "+given), route.formWith(given))
-			got := w.Code != http.StatusUnauthorized
+			got := w.Code != http.StatusUnauthorized && !strings.Contains(w.Body.String(), errMuteTokenOnly.Error())
 			want := len(schemes) == 0 || slices.Contains(schemes, given)
 			if got != want {
 				t.Errorf("%s %s responds with %d to the token %s; openapi.yaml names %q", route.method, route.path, w.Code, given, schemes)

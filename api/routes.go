@@ -20,7 +20,10 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	get := func(path string, h http.Handler) { r.Handle(path, h).Methods(http.MethodGet, http.MethodHead) }
 	read := func(path string, h http.HandlerFunc) { get(path, s.requireReader(h)) }
 	write := func(method, path string, timeout time.Duration, h writeHandler) {
-		r.Handle(path, s.requireOperator(timeout, h)).Methods(method)
+		r.Handle(path, s.requireWriter(operatorOnly, timeout, h)).Methods(method)
+	}
+	postMute := func(path string, timeout time.Duration, h writeHandler) {
+		r.Handle(path, s.requireWriter(allowsMuteToken, timeout, h)).Methods(http.MethodPost)
 	}
 	get("/healthz", http.HandlerFunc(s.healthz))
 	get("/readyz", http.HandlerFunc(s.readyz))
@@ -72,8 +75,8 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	write(http.MethodPost, "/api/v1/simulate", remoteTimeout, s.simulate)
 	r.Handle("/api/v1/alerts/{id}/send", s.actionRoute(sendAction)).Methods(http.MethodPost)
 	write(http.MethodPost, "/api/v1/alerts/send-open", remoteTimeout, withJSONBody(s.sendOpen))
-	write(http.MethodPost, "/api/v1/mutes", writeTimeout, withJSONBody(s.addMute))
-	write(http.MethodPost, "/api/v1/mutes/preview", remoteTimeout, withJSONBody(s.previewMute))
+	postMute("/api/v1/mutes", writeTimeout, withJSONBody(s.addMute))
+	postMute("/api/v1/mutes/preview", remoteTimeout, withJSONBody(s.previewMute))
 	r.Handle("/api/v1/mutes/{id}", s.actionRoute(endMuteAction)).Methods(http.MethodDelete)
 	r.Handle("/api/v1/mutes/{id}/extend", s.actionRoute(extendMuteAction)).Methods(http.MethodPost)
 	write(http.MethodPost, "/api/v1/try", remoteTimeout, withJSONBody(s.try))

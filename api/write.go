@@ -39,12 +39,11 @@ type writeResult struct {
 // writeHandler carries out an authorised write. by names the operator.
 type writeHandler func(r *http.Request, by string) (writeResult, error)
 
-// requireOperator turns a write handler into an http.Handler that authorises and audits the
-// request.
-func (s *server) requireOperator(timeout time.Duration, h writeHandler) http.Handler {
+// requireWriter turns a write handler into an http.Handler that authorises and audits the request.
+func (s *server) requireWriter(policy muteTokenPolicy, timeout time.Duration, h writeHandler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		token, hasToken := bearerToken(r)
-		result, err := s.executeWrite(r, token, hasToken, timeout, h)
+		result, err := s.executeWrite(r, token, hasToken, policy, timeout, h)
 		if err != nil {
 			writeError(w, err)
 			return
@@ -62,15 +61,15 @@ func (s *server) requireOperator(timeout time.Duration, h writeHandler) http.Han
 
 // executeWrite checks that the client may write, runs h with a timeout, and audits the result.
 func (s *server) executeWrite(
-	r *http.Request, token string, hasToken bool, timeout time.Duration, h writeHandler,
+	r *http.Request, token string, hasToken bool, policy muteTokenPolicy, timeout time.Duration, h writeHandler,
 ) (writeResult, error) {
-	by, err := s.authorizeOperator(r, token, hasToken)
+	ctx, by, err := s.authorizeWriter(r, token, hasToken, policy)
 	if err != nil {
 		s.audit.logRejectedWrite(r, err, s.invalidLimiter)
 		return writeResult{}, err
 	}
 
-	ctx, cancel := context.WithTimeout(r.Context(), timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	result, err := h(r.WithContext(ctx), by)
 

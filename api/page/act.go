@@ -42,20 +42,24 @@ type Radio struct {
 
 // Access holds the conditions for submitting a form.
 type Access struct {
-	Barred    string // why the form would be rejected from the user's address; empty if it would not
-	AsksToken bool   // the form needs the operator token
-	TokenFile string // the file that holds the token; may be empty
+	Barred         string // why the form would be rejected from the user's address; empty if it would not
+	AsksToken      bool   // the form needs the operator token
+	TokenFile      string // the file that holds the token; may be empty
+	TakesMuteToken bool   // the mute token is accepted instead
 }
 
 // tokenField is the input for the operator token: its HTML id, and the file that holds the token.
-type tokenField struct{ ID, File string }
+type tokenField struct {
+	ID, File       string
+	TakesMuteToken bool
+}
 
 // Field returns the token input with the given HTML id, or nil if no token is needed.
 func (a Access) Field(id string) *tokenField {
 	if !a.AsksToken {
 		return nil
 	}
-	return &tokenField{ID: id, File: a.TokenFile}
+	return &tokenField{ID: id, File: a.TokenFile, TakesMuteToken: a.TakesMuteToken}
 }
 
 // Form is the content of the page that confirms one operator action.

@@ -24,6 +24,7 @@ func (n *node) newAPIServer() (*http.Server, error) {
 		tokens.ReadKey:     &cfg.ReadToken,
 		tokens.OperatorKey: &cfg.OperatorToken,
 		tokens.CallbackKey: &cfg.CallbackToken,
+		tokens.MuteKey:     &cfg.MuteToken,
 	} {
 		var err error
 		*to, err = n.tokens.Open(key)

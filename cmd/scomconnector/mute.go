@@ -29,6 +29,8 @@ An alert must match each of --host, --alert, --object and --destination that is 
 recent alerts that match, and asks for confirmation. With both --yes and --json, it does not read those alerts. It works
 through any Primary or Secondary.
 
+With the mute token in --token-file, a mute needs --host, and can have neither * nor --alarms.
+
 A mute ends within 30 days. For one that returns each week, use MuteWindows in the settings.`,
 		Example: `  scomconnector mute --host web01 --for 8h --comment "disk swap"
   scomconnector mute --host @servers.csv --for 4h --at-end monitors --comment "patching"

@@ -116,6 +116,7 @@ func (r *Report) CheckNode(n *Node) *Checker {
 	c.checkTokenFile("Auth.OperatorTokenFile", n.Auth.OperatorTokenFile)
 	c.checkTokenFile("Auth.CallbackTokenFile", n.Auth.CallbackTokenFile)
 	c.checkTokenFile("Auth.ReadTokenFile", n.Auth.ReadTokenFile)
+	c.checkTokenFile("Auth.MuteTokenFile", n.Auth.MuteTokenFile)
 
 	if p := n.Etcd.Password; !p.IsZero() {
 		c.checkSecret(SecretRef{Key: "Etcd.Password", Secret: p})

@@ -54,6 +54,7 @@ func TestEveryKeyOfNodeJsonHasItsRange(t *testing.T) {
 		"Tls.CertFile: " + aPath, "Tls.KeyFile: " + aPath, "Tls.CaFile: " + aPath, "Tls.RequireClientCert: " + boolean,
 		"ClusterTls.CertFile: " + aPath, "ClusterTls.KeyFile: " + aPath, "ClusterTls.CaFile: " + aPath,
 		"Auth.OperatorTokenFile: " + aPath, "Auth.CallbackTokenFile: " + aPath, "Auth.ReadTokenFile: " + aPath,
+		"Auth.MuteTokenFile: " + aPath,
 		"Auth.NoTokenFrom: a list of at most 100 IP addresses or networks",
 		"Log.Level: OFF, FATAL, ERROR, WARN, INFO, DEBUG, ALL", "Log.Format: text, json", "Log.File: " + aPath,
 		"RecordDays: 0 to 365", "RecordMB: 16 to 100000", "Log.MaxSizeMB: 1 to 1000", "Log.MaxBackups: 1 to 100", "Log.EventLog: " + boolean,

@@ -80,6 +80,7 @@ type Auth struct {
 	OperatorTokenFile string
 	CallbackTokenFile string
 	ReadTokenFile     string
+	MuteTokenFile     string
 	NoTokenFrom       []string // IP addresses and networks that need no read or callback token
 }
 
@@ -152,6 +153,7 @@ func (n *Node) table() []key {
 			pathKey("OperatorTokenFile", &n.Auth.OperatorTokenFile),
 			pathKey("CallbackTokenFile", &n.Auth.CallbackTokenFile),
 			pathKey("ReadTokenFile", &n.Auth.ReadTokenFile),
+			pathKey("MuteTokenFile", &n.Auth.MuteTokenFile),
 			networkListKey("NoTokenFrom", &n.Auth.NoTokenFrom),
 		}),
 		intKey("RecordDays", &n.RecordDays, 0, 365),

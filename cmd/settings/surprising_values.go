@@ -92,6 +92,7 @@ func (n *Node) warnOfSurprisingValues(r *reader) {
 	for key, file := range map[string]string{
 		"Auth.CallbackTokenFile": n.Auth.CallbackTokenFile,
 		"Auth.ReadTokenFile":     n.Auth.ReadTokenFile,
+		"Auth.MuteTokenFile":     n.Auth.MuteTokenFile,
 	} {
 		if file != "" && file == n.Auth.OperatorTokenFile {
 			r.warn(key, "is the operator token's file: everyone who has that token may change everything")

@@ -137,6 +137,10 @@ func TestTheOlderLeaderFailsInTheMiddleOfAnUpgrade(t *testing.T) {
 		newer.Executable = program
 		p.StartWithFlow()
 		p.RunCommand("mute", "--host", "sql07", "--object", "Sales", "--for", "1h", "--yes", "--url", newer.URL)
+		if code, out := runCommand(newer, "mute", "--host", "a,b", "--alert", "Disk", "--for", "1h", "--yes"); code == 0 ||
+			!strings.Contains(out, "upgrade it first") {
+			t.Errorf("a list of hosts under the older leader: exit code %d\n%s", code, out)
+		}
 		closes := closesWait(p, 10)
 		code, out := runCommand(newer, "cursors", "rewind", "alerts/default", "--to", "1m", "--yes")
 		if code == 0 || !strings.Contains(out, "upgrade it first") {

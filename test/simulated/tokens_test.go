@@ -249,3 +249,12 @@ func TestACallbackTokenThatIsTheOperatorTokenIsAWarning(t *testing.T) {
 	rig.WriteSecret(t, filepath.Join(s.home, "primary"), "copy", "first")
 	inWorld(t, s, func(w *world) { w.wantWarnings("Auth.", "OperatorTokenFile of primary holds the callback token") })
 }
+
+func TestTheMuteTokenMustAgreeOnlyBetweenThePrimaryAndTheSecondary(t *testing.T) {
+	inWorld(t, withTokenFiles(t, "MuteTokenFile"), func(w *world) {
+		w.writeTokens("its-own", "witness")
+		w.wantWarnings("Auth.")
+		w.writeTokens("second", "secondary")
+		w.wantWarnings("Auth.", "MuteTokenFile of secondary differs from that of primary")
+	})
+}

@@ -37,7 +37,7 @@ type Member struct {
 func Compare(members []Member, operatorTokens map[uint16]bool) []string {
 	candidates := slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.IsWitness })
 	out := slices.Concat(differenceWarnings(OperatorKey, candidates), differenceWarnings(CallbackKey, members),
-		differenceWarnings(ReadKey, members))
+		differenceWarnings(ReadKey, members), differenceWarnings(MuteKey, candidates))
 	for _, m := range members {
 		if own := m.Fingerprints[OperatorKey]; m.IsWitness && len(own) > 0 && operatorTokens[own[0]] {
 			out = append(out,

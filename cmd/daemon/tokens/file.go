@@ -22,9 +22,10 @@ const (
 	OperatorKey = "Auth.OperatorTokenFile"
 	CallbackKey = "Auth.CallbackTokenFile"
 	ReadKey     = "Auth.ReadTokenFile"
+	MuteKey     = "Auth.MuteTokenFile"
 )
 
-var keys = []string{OperatorKey, CallbackKey, ReadKey}
+var keys = []string{OperatorKey, CallbackKey, ReadKey, MuteKey}
 
 // Files holds one node's token files, by key. It is safe for concurrent use.
 type Files map[string]*file
@@ -36,6 +37,7 @@ func New(auth settings.Auth, log hclog.Logger) Files {
 		OperatorKey: auth.OperatorTokenFile,
 		CallbackKey: auth.CallbackTokenFile,
 		ReadKey:     auth.ReadTokenFile,
+		MuteKey:     auth.MuteTokenFile,
 	} {
 		if path != "" {
 			files[key] = &file{path: path, log: log.With("key", key)}
@@ -74,8 +76,8 @@ func (files Files) Problems() map[string]string {
 	return problems
 }
 
-// Warnings reports the files that contain more than the token, or give the operator token to
-// senders of close requests.
+// Warnings reports the files that contain more than the token, or give a token more rights than it
+// should have.
 func (files Files) Warnings(node string) (out []string) {
 	validByKey := map[string][]string{}
 	for _, key := range keys {
@@ -103,16 +105,26 @@ func (files Files) Warnings(node string) (out []string) {
 		}
 	}
 
-	shared := slices.ContainsFunc(validByKey[CallbackKey], func(token string) bool {
-		return slices.Contains(validByKey[OperatorKey], token)
-	})
-	if shared && files[CallbackKey].path != files[OperatorKey].path { // the check of node.json warns of one file for both
-		out = append(out,
-			fmt.Sprintf(
-				"%s of %s holds the callback token, so senders of close requests can change the settings: give it a new token",
-				OperatorKey, node))
+	for _, pair := range separateTokens {
+		shared := slices.ContainsFunc(validByKey[pair.weaker], func(token string) bool {
+			return slices.Contains(validByKey[pair.stronger], token)
+		})
+		if !shared {
+			continue
+		}
+		isOperatorsFile := pair.stronger == OperatorKey && files[pair.weaker].path == files[OperatorKey].path
+		if !isOperatorsFile { // the check of node.json warns of that
+			out = append(out, fmt.Sprintf("%s of %s holds %s: give it a new token", pair.stronger, node, pair.effect))
+		}
 	}
 	return out
+}
+
+// separateTokens lists the tokens that must differ, with the effect if they do not.
+var separateTokens = []struct{ stronger, weaker, effect string }{
+	{stronger: OperatorKey, weaker: CallbackKey, effect: "the callback token, so senders of close requests can change the settings"},
+	{stronger: OperatorKey, weaker: MuteKey, effect: "the mute token, so whoever may mute can change the settings"},
+	{stronger: MuteKey, weaker: ReadKey, effect: "the read token, so whoever may read can mute servers"},
 }
 
 // file is one token file. It is read for each request, so that a new token needs no restart. Its

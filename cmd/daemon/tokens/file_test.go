@@ -27,3 +27,20 @@ func TestAFirstLineWithMoreThanATokenStaysValidWithAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestAMuteTokenThatIsAnotherTokenIsAWarning(t *testing.T) {
+	first, second := filepath.Join(t.TempDir(), "token"), filepath.Join(t.TempDir(), "token")
+	for _, path := range []string{first, second} {
+		if err := os.WriteFile(path, []byte("s3cret\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for want, auth := range map[string]settings.Auth{
+		"whoever may mute can change the settings": {MuteTokenFile: first, OperatorTokenFile: second},
+		"whoever may read can mute servers":        {MuteTokenFile: first, ReadTokenFile: first},
+	} {
+		if got := New(auth, hclog.NewNullLogger()).Warnings("primary"); len(got) != 1 || !strings.Contains(got[0], want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -366,6 +366,7 @@ func TestAWitnessGetsAnOperatorTokenOfItsOwn(t *testing.T) {
 	for name, auth := range map[string]string{
 		"as init writes it":     `"operator-token",`,
 		"outside of the folder": `"../token",`,
+		"with a mute token":     `"operator-token", "MuteTokenFile": "read-token",`,
 		"also the other tokens": `"operator-token", "ReadTokenFile": "operator-token", "CallbackTokenFile": "../token",`,
 	} {
 		t.Run(name, func(t *testing.T) {
