@@ -9,6 +9,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/hostname"
 	"scomconnector/test/templatetest"
 )
 
@@ -40,7 +41,9 @@ func errorOf(_ string, err error) error { return err }
 func renderFixedPages(p *Pages) error {
 	f := Frame{Zone: time.UTC}
 	f.LAMs = []v1.LAM{{Name: "lam", Type: "lam"}}
+	f.Mutes = []v1.Mute{{Hosts: hostname.NewList("web01", "web02")}} // the generator cannot fill a List
 	return errors.Join(
+		errorOf(p.Mutes(f)),
 		errorOf(p.Help(f)),
 		errorOf(p.NotFound(f)),
 		errorOf(p.StateLine(f)),

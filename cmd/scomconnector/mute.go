@@ -33,7 +33,7 @@ With the mute token in --token-file, a mute needs --host, and can have neither *
 
 A mute ends within 30 days. For one that returns each week, use MuteWindows in the settings.`,
 		Example: `  scomconnector mute --host web01 --for 8h --comment "disk swap"
-  scomconnector mute --host @servers.csv --for 4h --at-end monitors --comment "patching"
+  scomconnector mute --host '@servers.csv' --for 4h --at-end monitors --comment "patching"
   scomconnector mute --host sql07 --object "Orders (SALES)" --for 2d
   scomconnector mute --alert "Logical Disk Free Space is low" --destination pager --until 07:00
   scomconnector mute --alarms --from 22:00 --until 02:00 --comment "patching SCOM"`,

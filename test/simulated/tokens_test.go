@@ -252,6 +252,7 @@ func TestACallbackTokenThatIsTheOperatorTokenIsAWarning(t *testing.T) {
 
 func TestTheMuteTokenMustAgreeOnlyBetweenThePrimaryAndTheSecondary(t *testing.T) {
 	inWorld(t, withTokenFiles(t, "MuteTokenFile"), func(w *world) {
+		w.wantWarnings("Auth.")
 		w.writeTokens("its-own", "witness")
 		w.wantWarnings("Auth.")
 		w.writeTokens("second", "secondary")
