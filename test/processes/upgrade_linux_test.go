@@ -141,6 +141,11 @@ func TestTheOlderLeaderFailsInTheMiddleOfAnUpgrade(t *testing.T) {
 			!strings.Contains(out, "upgrade it first") {
 			t.Errorf("a list of hosts under the older leader: exit code %d\n%s", code, out)
 		}
+		const window = `"MuteWindows": [{"Days": "Sun", "Hours": "02:00-06:00", "TimeZone": "UTC", "Alert": "Disk", "Hosts": ["a"]}],`
+		if code, out := runCommand(newer, "config", "apply", fileWith(p, newer, window), "--yes"); code == 0 ||
+			!strings.Contains(out, "Hosts") {
+			t.Errorf("a window with Hosts under the older leader: exit code %d\n%s", code, out)
+		}
 		closes := closesWait(p, 10)
 		code, out := runCommand(newer, "cursors", "rewind", "alerts/default", "--to", "1m", "--yes")
 		if code == 0 || !strings.Contains(out, "upgrade it first") {
