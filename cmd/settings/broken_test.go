@@ -257,7 +257,7 @@ var brokenNodes = []broken{
 	}},
 	{"", `"Auth": {"OperatorToken": "x"},`, []string{
 		`node.json:12: Auth.OperatorToken: unknown key; the nearest known key is OperatorTokenFile ` +
-			`(accepted: OperatorTokenFile, CallbackTokenFile, ReadTokenFile, NoTokenFrom)`,
+			`(accepted: OperatorTokenFile, CallbackTokenFile, ReadTokenFile, MuteTokenFile, NoTokenFrom)`,
 	}},
 	{"", `"Auth": "none",`, []string{
 		`node.json:12: Auth: must be an object, not text (accepted: an object: { ... })`,
