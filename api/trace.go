@@ -52,6 +52,8 @@ func (s *server) trace(w http.ResponseWriter, r *http.Request) {
 // now.
 func parseTraceQuery(form url.Values) (v1.TraceQuery, error) {
 	query := v1.TraceQuery{Text: strings.TrimSpace(form.Get("q")), What: form.Get("what"), Zone: form.Get("zone")}
+	query.Destination = human.Clip(form.Get("destination"), maxQueryLength)
+	query.Severity = form.Get("severity")
 	query.AllDestinations = form.Get("allDestinations") == "true"
 	query.Open = form.Get("open") == "true"
 	if n := utf8.RuneCountInString(query.Text); n > maxQueryLength {
@@ -60,6 +62,10 @@ func parseTraceQuery(form url.Values) (v1.TraceQuery, error) {
 	if query.What != "" && !slices.Contains(v1.Traces, query.What) {
 		return query, fmt.Errorf("%w: what must be one of %s, not %q",
 			ErrInvalidQuery, strings.Join(v1.Traces, ", "), human.Clip(query.What, 40))
+	}
+	if query.Severity != "" && !slices.Contains(v1.Severities, query.Severity) {
+		return query, fmt.Errorf("%w: severity must be one of %s, not %q",
+			ErrInvalidQuery, strings.Join(v1.Severities, ", "), human.Clip(query.Severity, 40))
 	}
 
 	for name, to := range map[string]*time.Time{"from": &query.From, "to": &query.To} {
@@ -86,14 +92,14 @@ func (s *server) alertsPage(w http.ResponseWriter, r *http.Request) {
 	frame := s.lenientFrame(r)
 	form := r.URL.Query()
 	query, err := parseTraceQuery(form)
-	if err == nil && query.Text == "" && query.What == "" && !query.Open && query.From.IsZero() && query.To.IsZero() {
+	if err == nil && query.Text == "" && !query.HasLimits() {
 		text, err := s.latestAlerts(r.Context(), frame)
 		writePage(w, http.StatusOK, text, err)
 		return
 	}
 
 	view := page.Alerts{Frame: frame, Query: url.Values{}, Typed: human.Clip(form.Get("q"), maxQueryLength)}
-	for _, name := range []string{"q", "what", "open", "from", "to", "zone", "offset"} {
+	for _, name := range []string{"q", "what", "destination", "severity", "open", "from", "to", "zone", "offset"} {
 		if text := form.Get(name); text != "" {
 			view.Query.Set(name, human.Truncate(text, 4*maxQueryLength))
 		}

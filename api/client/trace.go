@@ -12,7 +12,7 @@ import (
 // Trace returns the outcomes and timelines of the alerts that match q.
 func (c *Client) Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
 	form := url.Values{"q": {q.Text}}
-	for name, value := range map[string]string{"what": q.What, "zone": q.Zone} {
+	for name, value := range map[string]string{"what": q.What, "destination": q.Destination, "severity": q.Severity, "zone": q.Zone} {
 		if value != "" {
 			form.Set(name, value)
 		}

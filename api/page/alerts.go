@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/url"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -34,7 +35,7 @@ func (p *Pages) Alerts(a Alerts) (string, error) {
 	}, a)
 }
 
-// filterLink is a link to the same search with another state or outcome.
+// filterLink is a link to the same search with one limit changed.
 type filterLink struct {
 	link
 	Current bool
@@ -44,6 +45,7 @@ type filterLink struct {
 func (a Alerts) Filters() []filterLink {
 	return []filterLink{
 		a.filterBy("what", "", "All"),
+		a.filterBy("what", v1.TracedNoPager, "No pager"),
 		a.filterBy("what", v1.TracedDelivered, "Delivered"),
 		a.filterBy("what", v1.TracedLate, "Delivered late"),
 		a.filterBy("what", v1.TracedWaiting, "Waiting"),
@@ -58,6 +60,28 @@ func (a Alerts) Filters() []filterLink {
 // StateFilters returns the links that switch between all alerts and open alerts.
 func (a Alerts) StateFilters() []filterLink {
 	return []filterLink{a.filterBy("open", "", "Any"), a.filterBy("open", "true", "Open")}
+}
+
+// SeverityFilters returns the links that filter the alerts by severity.
+func (a Alerts) SeverityFilters() []filterLink {
+	links := []filterLink{a.filterBy("severity", "", "Any")}
+	for _, severity := range v1.Severities {
+		links = append(links, a.filterBy("severity", severity, severity))
+	}
+	return links
+}
+
+// DestinationFilters returns the links that filter the alerts by destination, or nil if there is no
+// choice.
+func (a Alerts) DestinationFilters() []filterLink {
+	if len(a.Destinations) < 2 {
+		return nil
+	}
+	links := []filterLink{a.filterBy("destination", "", "Any")}
+	for _, d := range a.Destinations {
+		links = append(links, a.filterBy("destination", d.Name, a.DestinationLabel(d.Name)))
+	}
+	return links
 }
 
 // filterBy returns a link to the current search with one parameter changed. An empty value removes
@@ -114,8 +138,8 @@ var shellSafeWords = regexp.MustCompile(`^[\p{L}\p{N}._:][\p{L}\p{N}._:-]*( +[\p
 // Command returns the command line for the same search. It returns "" if the search needs flags, or
 // if a shell could misinterpret the search text.
 func (a Alerts) Command() string {
-	if !shellSafeWords.MatchString(a.Typed) ||
-		a.Query.Get("what")+a.Query.Get("open")+a.Query.Get("from")+a.Query.Get("to") != "" {
+	hasLimit := slices.ContainsFunc([]string{"what", "destination", "severity", "open", "from", "to"}, a.Query.Has)
+	if hasLimit || !shellSafeWords.MatchString(a.Typed) {
 		return ""
 	}
 	return "scomconnector trace " + a.Typed

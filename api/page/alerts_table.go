@@ -39,6 +39,7 @@ type alertRow struct {
 	Cells                      []outcome     // one for each column, or for each outcome in the shared column
 	Lines                      []outcomeLine // one for each destination, problems first
 	Expanded                   bool
+	NoPager                    bool   // see v1.TracedAlert.NoPager
 	MuteURL                    string // empty if the alert cannot be muted
 
 	Link           string // the alert in SCOM's web console; empty if unknown
@@ -125,7 +126,7 @@ func outcomeOf(traced *v1.TracedAlert) outcome {
 // newAlertRow builds a row from the lines of one alert. names lists all destinations in the table.
 func (a Alerts) newAlertRow(lines []v1.TracedAlert, names []string) alertRow {
 	first := &lines[0]
-	row := alertRow{ID: first.Alert, Title: first.Title(), Severity: first.Severity, About: first.About}
+	row := alertRow{ID: first.Alert, Title: first.Title(), Severity: first.Severity, About: first.About, NoPager: first.NoPager}
 	for i := range lines {
 		line := &lines[i]
 		o := outcomeOf(line)

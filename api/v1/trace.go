@@ -8,7 +8,7 @@ import (
 
 // The values of TracedAlert.Fate: the outcome of an alert at one destination.
 const (
-	TracedHeld       = "held"       // the setting Filter or Computers excludes the alert
+	TracedHeld       = "held"       // the destination does not select the alert
 	TracedMuted      = "muted"      // the alert is muted, or ended during a mute
 	TracedSummarised = "summarised" // the alert is held back, and a summary stands for it
 	TracedWaiting    = "waiting"    // not delivered yet: for example queued, on hold, or retried
@@ -28,9 +28,17 @@ const (
 	DeliveryUnconfirmed = "unconfirmed"
 )
 
-// Traces lists the values of TracedAlert.Fate to which a search can be limited.
+// TracedNoPager limits a search to the alerts with TracedAlert.NoPager. It is no Fate, because it
+// depends on all destinations.
+const TracedNoPager = "no-pager"
+
+// Severities lists the values of TraceQuery.Severity.
+var Severities = []string{"Error", "Warning", "Information"}
+
+// Traces lists the outcomes to which a search can be limited.
 var Traces = []string{
 	TracedHeld, TracedMuted, TracedSummarised, TracedWaiting, TracedParked, TracedLate, TracedDelivered, TracedQuiet,
+	TracedNoPager,
 }
 
 // TraceQuery searches the record of alerts: a node's log of each alert change that was read from
@@ -42,16 +50,25 @@ type TraceQuery struct {
 	From time.Time `json:"from,omitzero"`
 	To   time.Time `json:"to,omitzero"`
 	What string    `json:"what,omitempty"` // one of Traces; empty means any outcome
+	// Destination limits the result to the alerts that this destination selects, or that have the
+	// outcome What there.
+	Destination string `json:"destination,omitempty"`
+	Severity    string `json:"severity,omitempty"` // one of Severities; empty means any
 	// Open limits the result to open alerts, without SCOM's events.
 	Open bool `json:"open,omitempty"`
 	// AllDestinations also returns the other destinations' results for each alert that matches
-	// What.
+	// What and Destination.
 	AllDestinations bool `json:"allDestinations,omitempty"`
 	// Zone is the user's time zone, for typed and displayed times. It defaults to the node's zone.
 	// If the node recognises a name such as Europe/Berlin, it follows daylight saving time and
 	// ignores Offset.
 	Zone   string `json:"zone,omitempty"`
 	Offset int    `json:"offset,omitempty"` // the zone's offset, in minutes east of UTC
+}
+
+// HasLimits reports whether the query selects alerts by anything but its Text.
+func (q TraceQuery) HasLimits() bool {
+	return q.What+q.Destination+q.Severity != "" || q.Open || !q.From.IsZero() || !q.To.IsZero()
 }
 
 // Trace is the response to a TraceQuery. Its texts are for display, with code between backticks.
@@ -122,6 +139,8 @@ type TracedAlert struct {
 	Latest         TracedVersion `json:"latest,omitzero"`
 	LatestDelivery string        `json:"latestDelivery"`
 	Removed        bool          `json:"removed,omitempty"` // the destination is no longer in the settings
+	// NoPager is set in each line of an alert of severity Error that no destination which pages selects.
+	NoPager bool `json:"noPager,omitempty"`
 
 	// Link is the URL of the alert in SCOM's web console. It is empty for one of SCOM's events, and
 	// if no web console is known.

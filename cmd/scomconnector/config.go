@@ -156,7 +156,7 @@ func forcibleSettingsCommand(
 	cmd *cobra.Command, do func(t terminal, n *nodeClient, file string, force bool) error,
 ) *cobra.Command {
 	force := cmd.Flags().Bool("force", false,
-		"apply even if a new secret or group is rejected, or a destination would no longer receive anything")
+		"apply even if a new secret or group is rejected, a destination would get nothing, or a Critical alert no pager")
 	return changeCommand(cmd, func(t terminal, n *nodeClient, file string) error {
 		if err := n.rejectWitness(); err != nil {
 			return err

@@ -27,7 +27,7 @@ type settingsChange struct {
 	name            string      // names the text in messages
 	text            []byte
 	rollbackVersion uint64 // the version that a rollback restores; 0 for any other change
-	force           bool   // apply even if a secret is rejected, or a destination would no longer receive anything
+	force           bool   // apply even if a secret is rejected, or alerts would be lost; see lossIn
 	diff            settings.Difference
 	replacedAt      time.Time // for a rollback: when rollbackVersion was replaced
 	earlierTexts    [][]byte  // for a rollback: the versions before the current one, back to rollbackVersion
@@ -232,9 +232,11 @@ func formatChange(c settings.Change) string {
 	return fmt.Sprintf("  ~ %s: %s -> %s", c.Key, c.Old, c.New)
 }
 
-// errSendsNothing rejects settings with which a destination would no longer receive anything.
-// --force overrides it.
-var errSendsNothing = errors.New("nothing was changed: with these settings a destination would no longer receive anything")
+// These errors reject settings that lose alerts, unless a person confirms them or --force is given.
+var (
+	errSendsNothing = errors.New("nothing was changed: with these settings a destination would no longer receive anything")
+	errNoPager      = errors.New("nothing was changed: with these settings some Critical alerts would reach no pager")
+)
 
 // apply validates and previews the change, asks for confirmation, and applies it on all nodes.
 func (p *settingsChange) apply(t terminal) error {
@@ -244,19 +246,22 @@ func (p *settingsChange) apply(t terminal) error {
 	if !p.node.json {
 		p.printDiff(t)
 	}
-	starvesDestination, err := p.previewDelivery(t)
+	simulated, err := p.previewDelivery(t)
 	if err != nil {
 		return err
 	}
-	sendsNothing := starvesDestination && !p.force
+	var loss error
+	if !p.force {
+		loss = lossIn(simulated)
+	}
 	p.printWarnings(t)
-	if sendsNothing && p.node.yes {
-		return hintedError{err: errSendsNothing, hint: "correct the Filter, or repeat with --force"}
+	if loss != nil && p.node.yes {
+		return hintedError{err: loss, hint: "correct the Filter, or repeat with --force"}
 	}
 
 	question := "Apply this on all nodes? [y/N]"
 	words := []string{"y", "yes"}
-	if sendsNothing {
+	if errors.Is(loss, errSendsNothing) {
 		question = `Type "nothing" to continue:`
 		words = []string{"nothing"}
 	}

@@ -32,10 +32,10 @@ func changesKey(diff settings.Difference, prefixes []string) bool {
 }
 
 // previewDelivery simulates the change on the last day's alerts and prints the result, if the
-// change can affect delivery. It reports whether a destination would no longer receive anything,
-// and returns false if the simulation is skipped or fails. The error is daemon.ErrAwaitsSCOM, for a
-// node that has just started.
-func (p *settingsChange) previewDelivery(t terminal) (starvesDestination bool, err error) {
+// change can affect delivery. The result is zero if the simulation is skipped or fails, and for a
+// removal, whose losses are intended. The error is daemon.ErrAwaitsSCOM, for a node that has just
+// started.
+func (p *settingsChange) previewDelivery(t terminal) (v1.Simulation, error) {
 	// Masking does not hide the addresses.
 	inUse, _ := settings.ParseCluster("", []byte(p.current.Text), settings.Options{})
 	next, _ := settings.ParseCluster("", settings.Masked(p.text), settings.Options{})
@@ -43,28 +43,32 @@ func (p *settingsChange) previewDelivery(t terminal) (starvesDestination bool, e
 	sameReceivers := len(origins.Moves(next)) == 0 && len(origins.Notes(inUse, next)) == 0
 	affectsDelivery := p.changesKey(simulatedKeyPrefixes) || p.generated || !sameReceivers
 	if p.onlyRemoves {
-		affectsDelivery = slices.ContainsFunc(inUse.AlertPipelines(), settings.Destination.IsCatchAll)
+		// A catch-all takes over alerts, and teams may leave a gap. The loss of the last pager has its
+		// own warning.
+		affectsDelivery = slices.ContainsFunc(inUse.AlertPipelines(), settings.Destination.IsCatchAll) ||
+			slices.ContainsFunc(next.AlertPipelines(), settings.Destination.Pages)
 	}
 	if !affectsDelivery || p.current.Version == 0 {
-		return false, nil
+		return v1.Simulation{}, nil
 	}
 
 	result, err := p.simulate()
 	if errors.Is(err, daemon.ErrAwaitsSCOM) {
-		return false, err
+		return v1.Simulation{}, err
 	}
 	if err != nil {
 		if !p.node.json {
 			printNewWindows(t.out, inUse.MuteWindows, next.MuteWindows, nil)
 			fmt.Fprintln(t.out, "No preview:", v1.OneLine(err.Error()))
 		}
-		return false, nil
+		return v1.Simulation{}, nil
 	}
 	if p.onlyRemoves {
 		if !p.node.json {
 			printEffects(t, result)
+			printOrphans(t, result.Orphans)
 		}
-		return false, nil
+		return v1.Simulation{}, nil
 	}
 	if p.generated { // show only the new destination
 		result.Destinations = slices.DeleteFunc(result.Destinations, func(d v1.SimulatedDestination) bool {
@@ -80,8 +84,9 @@ func (p *settingsChange) previewDelivery(t terminal) (starvesDestination bool, e
 		p.printMessages(t, result)
 		printMoves(t.out, result.Moves)
 		p.movesPrinted = true
+		printOrphans(t, result.Orphans)
 	}
-	return sendsNothing(result), nil
+	return result, nil
 }
 
 // scomKeyPrefixes are the prefixes of the settings' keys whose change can repair the reading of SCOM.

@@ -77,10 +77,10 @@ func reloadConfig(t terminal, n *nodeClient, atStart bool) error {
 	exact, _ := settings.Diff(active.Text, settings.Unmasked(change.text, active.Text)) // apply reports invalid JSON
 	change.mayRepairSCOM = changesKey(exact, scomKeyPrefixes)
 	change.outputIsLogged = !isTerminal(t.out) // as with systemctl reload and SIGHUP
-	if err = change.apply(t); errors.Is(err, errSendsNothing) {
-		return hintedError{
-			err:  errSendsNothing,
-			hint: "correct the Filter; if it is meant, use scomconnector config apply --force " + file,
+	err = change.apply(t)
+	for _, loss := range []error{errSendsNothing, errNoPager} {
+		if errors.Is(err, loss) {
+			return hintedError{err: loss, hint: "correct the Filter; if it is meant, use scomconnector config apply --force " + file}
 		}
 	}
 	return err

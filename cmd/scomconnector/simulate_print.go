@@ -123,6 +123,20 @@ func printEffects(t terminal, s v1.Simulation) {
 	}
 }
 
+// printOrphans lists the Critical alerts that would lose their last pager.
+func printOrphans(t terminal, orphans v1.SimulatedOrphans) {
+	if orphans.Count == 0 {
+		return
+	}
+	fmt.Fprintf(t.out, "\nNO PAGER would select %s that a pager selects now:\n", human.Count(orphans.Count, "Critical alert", "Critical alerts"))
+	for _, a := range orphans.Examples {
+		fmt.Fprintf(t.out, "  %s  %s\n", v1.OneLine(a.Alert), a.Title())
+	}
+	if more := orphans.Count - len(orphans.Examples); more > 0 {
+		fmt.Fprintf(t.out, "  and %s more\n", human.Number(more))
+	}
+}
+
 // printSimulation prints the counts and warnings of a simulation. If detailed is true, it also
 // prints the reasons and the changed fields. settingsName is empty if the settings in use were
 // simulated.

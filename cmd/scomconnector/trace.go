@@ -25,7 +25,8 @@ before and after it. Times are in this terminal's time zone. A search by ID also
 SCOM, and a summary's ID lists the alerts that it holds. The command works on any node.
 
 Outcomes: filtered or held (filtered out), waiting or on-hold (queued, retrying or on hold), muted, summarised, parked,
-late (by more than a minute), delivered, quiet (skipped, or nothing new to send)
+late (by more than a minute), delivered, quiet (skipped, or nothing new to send), no-pager (Critical, and selected
+by no destination that pages)
 
 Exit code: 0 if the search ran, even if nothing matched.`,
 		Example: `  scomconnector trace sql07 02:10

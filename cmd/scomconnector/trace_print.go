@@ -47,10 +47,16 @@ func printTrace(t terminal, found v1.Trace, all bool) {
 }
 
 // printTracedAlert prints one alert's paragraph, with its destinations grouped by outcome. The
-// first outcome is the most urgent, and labels the title.
+// first outcome is the most urgent, and labels the title, unless the alert has no pager.
 func printTracedAlert(t terminal, lines []v1.TracedAlert, all bool) {
 	first := &lines[0]
-	printTraceLine(t, first.Word, first.Title())
+	label := ""
+	if first.NoPager {
+		printTraceLine(t, "No pager", first.Title())
+		label = first.Word
+	} else {
+		printTraceLine(t, first.Word, first.Title())
+	}
 	printTraceLine(t, "", first.About)
 	if first.Alert != "" {
 		printTraceLine(t, "", "ID "+first.Alert)
@@ -60,7 +66,6 @@ func printTracedAlert(t terminal, lines []v1.TracedAlert, all bool) {
 	}
 	printTraceLine(t, "", first.Link)
 
-	label := ""
 	for i, word := range lists.Unique(lists.Map(lines, func(line v1.TracedAlert) string { return line.Word })) {
 		if i > 0 {
 			label = word

@@ -256,7 +256,7 @@ func (s *teamSite) measureCommands() {
 // measureChanges measures previews and changes. A change includes the work that it causes.
 func (s *teamSite) measureChanges() {
 	changed := s.settingsFile
-	s.EditFile(changed, `"InitialLookback"`, `"GlobalFilter": "name != 'Service 7 is not running'", "InitialLookback"`)
+	s.EditFile(changed, `"InitialLookback"`, `"GlobalFilter": "name != 'Service 7 is not running' or severity == 'Error'", "InitialLookback"`)
 	s.measure("config diff", func() { s.run("config", "diff", changed) })
 	s.measure("simulate", func() { s.run("simulate", changed) })
 

@@ -228,3 +228,85 @@ func TestAPreviewSaysWhatACatchAllWouldGet(t *testing.T) {
 		}
 	})
 }
+
+func TestAPreviewNamesTheCriticalAlertsThatWouldLoseTheirLastPager(t *testing.T) {
+	withTeams(t, site{}, func(s *teamSite) {
+		s.raiseForEach()
+		s.group.Raise(scomtest.Alert{Name: "Site is slow", Severity: scomtest.Warning, PrincipalName: "iis08.contoso.corp"})
+		s.pass(10 * time.Second)
+		if got := s.simulated(`, "iis*"`, "").Orphans; got.Count != 0 {
+			t.Errorf("with a catch-all: got %+v, want none", got)
+		}
+
+		s.change("primary", `"Unless": ["dba", "web", "print"]`, `"Computers": ["dc*"]`)
+		if got := s.simulated(`, "iis*"`, "").Orphans; got.Count != 1 || got.Examples[0].Name != "Site is down" {
+			t.Errorf("with a gap in Computers: got %+v, want the Critical alert of iis08", got)
+		}
+		if got := s.simulated(`, "iis*"`, "", `"dc*"`, `"dc*", "iis*"`).Orphans; got.Count != 0 {
+			t.Errorf("with a handover: got %+v, want none", got)
+		}
+		if got := s.simulated(`"Groups": ["Print Servers"]`, `"Computers": ["prn1"]`).Orphans; got.Count != 1 {
+			t.Errorf("without the group: got %+v, want its dead server", got)
+		}
+	})
+}
+
+// found returns the ids of the alerts that a search finds.
+func (s *teamSite) found(q v1.TraceQuery) (ids []string) {
+	s.t.Helper()
+	result, err := s.operator("primary").Trace(s.t.Context(), q)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	for _, lines := range result.ByAlert() {
+		ids = append(ids, lines[0].Alert)
+	}
+	return ids
+}
+
+func TestACriticalAlertThatNoPagerSelectsIsMarked(t *testing.T) {
+	withTeams(t, site{}, func(s *teamSite) {
+		s.change("primary", `"Unless": ["dba", "web", "print"]`, `"Computers": ["dc*"]`)
+		s.raiseForEach()
+		s.group.Raise(scomtest.Alert{Name: "Database is offline", Severity: scomtest.Error, InMaintenance: true})
+		s.group.Raise(scomtest.Alert{Name: "Backup is late", Severity: scomtest.Warning})
+		orphan := s.raiseOn("app1", "Service has stopped")
+		s.expectPages("without a catch-all")
+
+		if got := s.found(v1.TraceQuery{What: v1.TracedNoPager}); !slices.Equal(got, []string{orphan}) {
+			t.Errorf("the search finds %q, want only %s", got, orphan)
+		}
+		if got := s.trace("primary", orphan).Summary; !strings.Contains(got, "No pager selects 1 Critical alert.") {
+			t.Errorf("trace says %q", got)
+		}
+		if got := strings.Count(s.get("primary", "/alerts"), "No pager</span>"); got != 1 {
+			t.Errorf("the Alerts page marks %d alerts, want 1", got)
+		}
+	})
+}
+
+func TestAnAlertThatWentToItsTeamIsDeliveredAndFoundByThatTeam(t *testing.T) {
+	withTeams(t, site{}, func(s *teamSite) {
+		s.raiseForEach()
+		warning := s.group.Raise(scomtest.Alert{Name: "Site is slow", Severity: scomtest.Warning, PrincipalName: "iis08.contoso.corp"})
+		s.expectPages("at first")
+		for id := range s.wanted {
+			if got := s.trace("primary", id).Summary; !strings.HasSuffix(got, `". It was delivered to each destination that selects it.`) {
+				t.Errorf("trace says %q", got)
+			}
+		}
+
+		s.change("primary", `"Name": "web"`, `"Name": "iis", "PreviousName": "web"`)
+		s.pass(10 * time.Second)
+		if got := s.found(v1.TraceQuery{Destination: "iis"}); len(got) != 2 {
+			t.Errorf("got %q for the renamed team, want its two alerts", got)
+		}
+		if got := s.found(v1.TraceQuery{Severity: "Warning"}); !slices.Equal(got, []string{warning}) {
+			t.Errorf("got the warnings %q, want %s", got, warning)
+		}
+		page := s.get("primary", "/alerts?destination=iis&severity=Error")
+		if !strings.Contains(page, "1 alert of severity Error for destination iis.") || strings.Contains(page, "Site is slow") {
+			t.Errorf("the page does not show only the team's Critical alert:\n%s", page)
+		}
+	})
+}

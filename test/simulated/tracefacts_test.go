@@ -52,7 +52,7 @@ func TestTraceTellsARequestAsAStep(t *testing.T) {
 		if a := w.checkLine("primary", id, "hook", v1.DeliveryNone, "Computers"); a.Fate != v1.TracedHeld || strings.Contains(a.Why+a.Do, "Filter") {
 			t.Errorf("got %+v", a)
 		}
-		if got := w.trace("primary", id).Summary; !strings.Contains(got, "Not sent to destination hook") {
+		if got := w.trace("primary", id).Summary; !strings.Contains(got, "delivered to each destination that selects it") {
 			t.Errorf("got %s", got)
 		}
 	})

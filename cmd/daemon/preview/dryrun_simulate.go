@@ -36,13 +36,18 @@ func Simulate(ctx context.Context, leader Leader, text []byte, query v1.Simulate
 		return v1.Simulation{}, err
 	}
 
+	inUse, err := session.Settings.Get()
+	if err != nil {
+		inUse = session.OpenedWith // the leader continues with them
+	}
+
 	group := session.State.ManagementGroup()
 	history := session.Settings.History().With(cfg)
 	run := DryRun{
 		node:         session.Node,
 		scom:         session.SCOM,
 		computers:    session.Computers,
-		inUse:        session.OpenedWith,
+		inUse:        inUse,
 		tried:        cfg,
 		origins:      session.Settings.OriginsOf(cfg),
 		state:        session.State,
@@ -89,6 +94,11 @@ func (r *DryRun) Simulate(ctx context.Context, query v1.SimulateQuery) (v1.Simul
 		q = alert.Query{IDs: []alert.ID{id}}
 	}
 
+	orphans, err := r.newOrphanCounter()
+	if err != nil {
+		return simulation, err
+	}
+	source.encoders = append(source.encoders, orphans.encoders...)
 	r.readAllGroups(ctx, q)
 	destinations := r.tried.AlertPipelines()
 	examples := make([]*Example, len(trials))
@@ -117,6 +127,7 @@ func (r *DryRun) Simulate(ctx context.Context, query v1.SimulateQuery) (v1.Simul
 		if !row.Alert.Closed() {
 			simulation.Open++
 		}
+		orphans.add(row.Alert)
 		for i, t := range trials {
 			t.Add(row.Alert)
 			if effects[i] != nil {
@@ -127,6 +138,7 @@ func (r *DryRun) Simulate(ctx context.Context, query v1.SimulateQuery) (v1.Simul
 		return nil
 	})
 
+	simulation.Orphans = orphans.result
 	simulation.More = errors.Is(err, errEnoughAlerts)
 	if err != nil && !simulation.More {
 		return simulation, fmt.Errorf("SCOM does not respond: %w", err)

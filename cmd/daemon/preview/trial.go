@@ -137,19 +137,24 @@ func (d *Trial) SetPolicy(p decide.Policy) {
 	d.result.HoldSeconds = p.Hold.Seconds()
 }
 
+// listedAlert returns the fields by which a result names an alert.
+func listedAlert(a *alert.Alert) v1.SimulatedAlert {
+	return v1.SimulatedAlert{
+		Alert:    a.ID.String(),
+		Name:     human.Clip(nameOf(a), maxValueBytes),
+		Host:     human.Clip(normalise.HostOf(a), maxValueBytes),
+		Object:   human.Clip(normalise.ObjectOf(a), maxValueBytes),
+		Severity: a.Severity.String(),
+	}
+}
+
 // addToListing adds an alert's outcome to the list for the result, unless that list is full.
 func (d *Trial) addToListing(a *alert.Alert, sentNow, sentThen, ended bool) {
-	listed := v1.SimulatedAlert{
-		Alert:        a.ID.String(),
-		Name:         human.Clip(nameOf(a), maxValueBytes),
-		Host:         human.Clip(normalise.HostOf(a), maxValueBytes),
-		Object:       human.Clip(normalise.ObjectOf(a), maxValueBytes),
-		Severity:     a.Severity.String(),
-		SentNow:      sentNow,
-		SentThen:     sentThen,
-		Acknowledged: sentThen && d.isWithheldAsAcknowledged(a),
-		Ended:        ended,
-	}
+	listed := listedAlert(a)
+	listed.SentNow = sentNow
+	listed.SentThen = sentThen
+	listed.Acknowledged = sentThen && d.isWithheldAsAcknowledged(a)
+	listed.Ended = ended
 
 	excluder := d.proposed
 	if sentThen {

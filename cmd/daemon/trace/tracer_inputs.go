@@ -65,6 +65,7 @@ func (t *Tracer) traceInputs(ctx context.Context) explain.Inputs {
 			AddedAt:           alert.MillisOf(added[name].At),
 			Restored:          added[name].IsRestored(),
 			IsPager:           d.LifeCycle().IsPager(),
+			Pages:             d.Pages(),
 			InterruptsPeople:  d.LifeCycle().InterruptsPeople(),
 			EndsAtResolved:    d.LifeCycle().IsEndState(alert.StateResolved),
 			NeedsRefresh:      d.LifeCycle().NeedsRefresh,

@@ -54,7 +54,11 @@ func (t *tracer) linesFor(a record.Alert, lookup LookupResult) []v1.TracedAlert 
 	if t.raw.Open && slices.ContainsFunc(traces, (*alertTrace).isNotOpen) {
 		return nil
 	}
+	if len(traces) > 0 && t.raw.Severity != "" && t.raw.Severity != traces[0].facts.Severity.String() {
+		return nil
+	}
 
+	noPager := hasNoPager(traces)
 	link := ""
 	if t.WebConsole != "" && !a.ID.IsSummary() {
 		link = normalise.AlertLink(t.WebConsole, a.ID)
@@ -66,9 +70,8 @@ func (t *tracer) linesFor(a record.Alert, lookup LookupResult) []v1.TracedAlert 
 		if s.stream == streamAlerts {
 			line.Link = link
 		}
-		arrived := line.Word == v1.WordDelivered || line.Word == v1.WordReminded
-		wantsArrived := arrived && t.raw.What == v1.TracedDelivered
-		if s.matchesOutcome(line.Fate) || wantsArrived {
+		line.NoPager = noPager
+		if s.selectsLine(&line) {
 			lines = append(lines, line)
 		} else {
 			others = append(others, line)

@@ -186,6 +186,10 @@ func (s *alertTrace) explainNoEntry(line *v1.TracedAlert) {
 			line.Why += " " + s.describeOlderAlertRule()
 		}
 	case len(s.dest.Groups) > 0:
+		line.Fate = v1.TracedHeld
+		if s.isOutsideGroups() {
+			line.Word = "Other groups"
+		}
 		line.Why += " The destination gets only the `Groups` " + v1.OneLine(strings.Join(s.dest.Groups, ", ")) +
 			"; other alerts are not recorded."
 	}

@@ -62,6 +62,7 @@ type Destination struct {
 	Behind           bool // changes are queued, and SCOM may have more that are unread
 	SendsSkipped     bool // the open alerts from before Floor are sent after all
 	IsPager          bool
+	Pages            bool // it is a pager, or passes alerts on to one, as Moogsoft does
 	InterruptsPeople bool // it is a pager, chat or ticket system
 	EndsAtResolved   bool
 	NeedsRefresh     bool // open alerts are repeated to it

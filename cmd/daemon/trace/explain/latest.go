@@ -25,8 +25,12 @@ func Latest(q Query, inputs Inputs, recent record.SearchResult) v1.Trace {
 	t := &tracer{Query: q, Inputs: inputs, found: recent}
 	result := v1.Trace{Now: t.describeBlockers(), Searched: t.describeGaps()}
 	for _, a := range t.latestAlerts() {
-		for _, s := range t.tracesFor(a, LookupResult{}) {
+		traces := t.tracesFor(a, LookupResult{})
+		// Only earlier entries could show whether an alert that has ended had a pager.
+		noPager := hasNoPager(traces) && !traces[0].isNotOpen()
+		for _, s := range traces {
 			line := s.heading()
+			line.NoPager = noPager
 			explained := v1.TracedAlert{}
 			s.explainOutcome(&explained)
 			line.Fate = explained.Fate

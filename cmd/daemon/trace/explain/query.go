@@ -203,7 +203,7 @@ var recordedOutcomes = map[string][]alert.Outcome{
 var outcomeWords = map[string]string{
 	v1.TracedHeld: "filtered out", v1.TracedWaiting: "waiting", v1.TracedParked: "parked", v1.TracedLate: "delivered late",
 	v1.TracedDelivered: "delivered", v1.TracedQuiet: "nothing new", v1.TracedMuted: "muted",
-	v1.TracedSummarised: "in a summary",
+	v1.TracedSummarised: "in a summary", v1.TracedNoPager: "no pager",
 }
 
 // Words returns the search terms, without any time.
@@ -250,15 +250,19 @@ func (q *Query) quotedWords(preposition string) string {
 	return preposition + quoted(q.words)
 }
 
-func (q *Query) hasLimits() bool {
-	return q.raw.What != "" || q.raw.Open || !q.from.IsZero() || !q.to.IsZero()
-}
+func (q *Query) hasLimits() bool { return q.raw.HasLimits() || !q.from.IsZero() }
 
-// describeLimits describes the state, the outcome and the time range to which the query is limited.
+// describeLimits describes all that limits the query besides its words.
 func (q *Query) describeLimits() string {
 	text := ""
 	if q.raw.Open {
 		text = " recorded as open"
+	}
+	if q.raw.Severity != "" {
+		text += " of severity " + q.raw.Severity
+	}
+	if q.raw.Destination != "" {
+		text += " for destination " + v1.OneLine(q.raw.Destination)
 	}
 	if q.raw.What != "" {
 		text += ` with the outcome "` + outcomeWords[q.raw.What] + `"`

@@ -36,7 +36,7 @@ func listOpenAlerts(t *testing.T, entries ...[]record.Entry) v1.Trace {
 
 func TestTheFiltersOfOtherTeamsAreNoFault(t *testing.T) {
 	got := listOpenAlerts(t, routedTo("sql", alert.ID{1}), routedTo("web", alert.ID{2}))
-	if want := "All were delivered to each destination that has not filtered them out."; !strings.Contains(got.Summary, want) {
+	if want := "All were delivered to each destination that selects them."; !strings.Contains(got.Summary, want) {
 		t.Errorf("got %q, want %q", got.Summary, want)
 	}
 	for _, lines := range got.ByAlert() {

@@ -107,6 +107,7 @@ func (t *tracer) addDetails(alerts [][]v1.TracedAlert) {
 // the queued alerts that have no entry yet.
 func (t *tracer) find(search SearchFunc) {
 	query := t.recordQuery()
+	query.Where = t.maySelectEntry
 	wantsWaiting := t.raw.What == v1.TracedWaiting
 	if wantsWaiting || t.raw.What == "" {
 		for _, w := range t.Waiting {
@@ -130,6 +131,7 @@ func (t *tracer) find(search SearchFunc) {
 	query.From = max(query.From, slowest.Cursor)
 	query.Outcomes = nil
 	query.ExtraIDs = nil
+	query.Where = nil
 	more := search(query)
 	for _, a := range more.Alerts {
 		if !slices.ContainsFunc(found.Alerts, func(b record.Alert) bool { return a.ID == b.ID }) {
@@ -143,8 +145,8 @@ func (t *tracer) find(search SearchFunc) {
 
 // alertOrder is the order of a result's alerts, by the outcome of their first line. Outcomes that
 // need attention come first.
-var alertOrder = []string{v1.TracedParked, v1.TracedWaiting, v1.TracedMuted, v1.TracedSummarised, v1.TracedHeld, skippedOpen,
-	v1.TracedLate, v1.TracedDelivered, v1.TracedQuiet, v1.TracedNone}
+var alertOrder = []string{v1.TracedNoPager, v1.TracedParked, v1.TracedWaiting, v1.TracedMuted, v1.TracedSummarised,
+	v1.TracedHeld, skippedOpen, v1.TracedLate, v1.TracedDelivered, v1.TracedQuiet, v1.TracedNone}
 
 // lineOrder is the order of one alert's lines. A Filter that excludes the alert comes after the
 // destinations that select it, because that is how alerts are routed to teams.
@@ -159,6 +161,8 @@ func rankIn(order []string, line *v1.TracedAlert) int {
 	switch {
 	case line.Removed:
 		return len(order)
+	case line.NoPager && slices.Contains(order, v1.TracedNoPager):
+		return slices.Index(order, v1.TracedNoPager)
 	case line.Fate == v1.TracedNone && line.Do != "":
 		return slices.Index(order, skippedOpen)
 	}
@@ -169,11 +173,14 @@ func rankIn(order []string, line *v1.TracedAlert) int {
 // lines.
 func (t *tracer) summarize(alerts [][]v1.TracedAlert) string {
 	text := countAlerts(len(alerts), t.found.Truncated) + t.matchingPhrase() + "."
-	if t.raw.What != "" { // the lines of other destinations are left out
+	if t.raw.What != "" || t.raw.Destination != "" { // the lines of other destinations are left out
 		return text
 	}
+	if n := lists.Count(alerts, func(lines []v1.TracedAlert) bool { return lines[0].NoPager }); n > 0 {
+		text += " No pager selects " + human.Count(n, "Critical alert", "Critical alerts") + "."
+	}
 
-	undelivered := slices.DeleteFunc(slices.Clone(alerts[0]), func(a v1.TracedAlert) bool {
+	undelivered := slices.DeleteFunc(slices.Clone(withoutRouting(alerts[0])), func(a v1.TracedAlert) bool {
 		return a.Removed || a.Delivery == v1.DeliveryConfirmed
 	})
 	if len(alerts) == 1 && len(undelivered) == 1 && undelivered[0].Delivery == v1.DeliveryNone {
@@ -217,7 +224,7 @@ func (t *tracer) summarize(alerts [][]v1.TracedAlert) string {
 	}
 
 	if isRouted {
-		deliveredTo = "each destination that has not filtered " + human.Plural(len(alerts), "it", "them") + " out"
+		deliveredTo = "each destination that selects " + human.Plural(len(alerts), "it", "them")
 	}
 
 	subjectFor := func(n int) string {
@@ -254,15 +261,6 @@ func (t *tracer) summarize(alerts [][]v1.TracedAlert) string {
 		text += " " + subjectFor(len(alerts)) + " delivered to " + deliveredTo + "."
 	}
 	return text
-}
-
-// withoutRouting drops the lines of the destinations that filter an alert out, if another
-// destination selects it. That is no fault, but how alerts are routed to teams.
-func withoutRouting(lines []v1.TracedAlert) []v1.TracedAlert {
-	if len(lines) == 0 || lines[0].Fate == v1.TracedHeld { // see lineOrder
-		return lines
-	}
-	return lists.Filter(lines, func(a v1.TracedAlert) bool { return a.Fate != v1.TracedHeld })
 }
 
 // describeCoverage names the nodes whose records were searched, and any gaps.

@@ -24,6 +24,8 @@ type Query struct {
 	// ended alerts do not use up maxAlerts. Alerts in the result may still have ended: check their
 	// Entries.
 	OnlyOpen bool
+	// Where, if set, must report true for an entry too.
+	Where func(*Entry) bool
 	// ExtraIDs are alerts to include in the result even if no entry matches.
 	ExtraIDs []alert.ID
 }
@@ -148,6 +150,9 @@ func (q *Query) selects(e *Entry) bool {
 	isWantedNotFound := q.IncludeNotFound && e.IsNotFound()
 	hasOutcome := len(q.Outcomes) == 0 || slices.Contains(q.Outcomes, e.Outcome) || isWantedNotFound
 	hasDelay := q.MinDelay <= 0 || e.Delay > q.MinDelay
+	if q.Where != nil && !q.Where(e) {
+		return false
+	}
 	return !e.ID.IsZero() && hasOutcome && hasDelay && q.matchesWildcards(e)
 }
 
