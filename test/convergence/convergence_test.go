@@ -21,6 +21,7 @@ var (
 	soak         = flag.Duration("soak", 0, "run new seeds for this long")
 	withSyncBack = flag.Bool("syncback", false, "draw only small sites with SyncBack")
 	onlyStorms   = flag.Bool("storms", false, "run only the history of storms, which otherwise follows each fourth seed")
+	onlyTeams    = flag.Bool("teams", false, "run only the history of teams with a catch-all, which otherwise follows each tenth seed")
 	withPacks    = flag.Bool("packs", true, "filter by management pack if the seed is divisible by 3")
 	showLog      = flag.Bool("log", false, "print the nodes' log with a failure")
 )
@@ -56,6 +57,10 @@ func runSeed(t *testing.T, seed uint64, byPack bool) {
 		runStorms(t, seed)
 		return
 	}
+	if *onlyTeams {
+		runTeams(t, seed)
+		return
+	}
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, seed)
 		s.allForms = seed%2 == 0
@@ -70,5 +75,8 @@ func runSeed(t *testing.T, seed uint64, byPack bool) {
 	})
 	if seed%4 == 0 {
 		runStorms(t, seed)
+	}
+	if seed%10 == 3 {
+		runTeams(t, seed)
 	}
 }

@@ -73,6 +73,9 @@
 // Each fourth seed also has a history of storms and flapping (storms_test.go). Once an incident stands
 // for an alert, one must do so at every moment, through all crashes and failovers.
 //
+// Each tenth seed also has a history of teams with a catch-all (teams_test.go). Through outages, mutes,
+// renames and failovers, an alert must page the teams that select it, or else only the catch-all.
+//
 // # Checks at the end
 //
 // After the last fault, the site reconciles every minute. Two reconciles later, the receivers are

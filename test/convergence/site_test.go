@@ -232,6 +232,9 @@ func (s *site) fail(alert, format string, args ...any) {
 	if *onlyStorms {
 		repeat += " -storms"
 	}
+	if *onlyTeams {
+		repeat += " -teams"
+	}
 	if *withSyncBack {
 		repeat += " -syncback"
 	}
