@@ -8,8 +8,8 @@ type Repeat struct {
 	// IsCounted is false if Count and At are unknown, because the alert is a monitor's, or was sent
 	// without reminders. It is also false, although At is set, for a count that release 0.7.0 has shortened.
 	IsCounted bool
-	// Unreported is set if a mute has withheld a repeat, and no event has reported the fault since.
-	// The next repeat is then sent even if no pause precedes it.
+	// Unreported is set if a mute or the selection has withheld a repeat, and no event has reported the
+	// fault since. The next repeat is then sent even if no pause precedes it.
 	Unreported bool
 	// Postponed is set if a reminder waits for the end of a mute.
 	Postponed bool

@@ -109,6 +109,8 @@ func (p *Policy) planRuleReminder(a *alert.Alert, known Known, times *Times) (pl
 	dropped := known.DroppedByMute || known.DroppedByOperator
 	wasDropped := dropped && failure != noFailure && !resumed
 	switch plan.whyNot = p.repeatBlocker(a, known); {
+	case plan.whyNot == alert.RepeatFiltered, plan.whyNot == alert.RepeatOutsideGroups: // a catch-all takes over
+		plan.repeat.Unreported = before.Unreported || isRepeat
 	case plan.whyNot != alert.NoRepeatCause: // a lasting cause comes first, because it also stops the next repeat
 	case !isDue && isRepeat:
 		plan.whyNot = p.earlyRepeatCause(a)

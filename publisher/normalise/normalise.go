@@ -81,8 +81,8 @@ type Normaliser struct {
 	computers       []Computer
 	shared          *SharedResults // nil outside a preview
 
-	teams         []compiledTeam
-	wasSentToTeam func(team string, a *alert.Alert) bool // nil if each alert counts as new
+	teams       []compiledTeam
+	teamLedgers TeamLedgers // nil if each alert counts as new
 
 	readsTitle, readsLink bool // the mapping may read event.title, event.link
 

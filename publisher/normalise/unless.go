@@ -34,12 +34,18 @@ func (n *Normaliser) compileTeams() (faults []error) {
 	return faults
 }
 
-// LeaveSentAlertsToTeams makes a catch-all leave out the alerts that a team was sent, even if that
-// team no longer selects them. Otherwise a fall in severity would page the catch-all. Call it before
-// the Normaliser is used.
-func (n *Normaliser) LeaveSentAlertsToTeams(wasSent func(team string, a *alert.Alert) bool) {
-	n.wasSentToTeam = wasSent
+// TeamLedgers tells a catch-all what its teams have done with an alert so far.
+type TeamLedgers interface {
+	// Keeps reports whether the team has the alert, even if it no longer selects it. Otherwise a fall
+	// in severity would page the catch-all.
+	Keeps(team string, a *alert.Alert) bool
+	// Skips reports whether the team does not send the alert, even if it selects it.
+	Skips(team string, a *alert.Alert) bool
 }
+
+// UseTeamLedgers makes a catch-all consider its teams' past, and not only their selections. Call it
+// before the Normaliser is used.
+func (n *Normaliser) UseTeamLedgers(ledgers TeamLedgers) { n.teamLedgers = ledgers }
 
 // TeamOf returns the team to which a catch-all leaves an alert that it would otherwise select, or "".
 func (n *Normaliser) TeamOf(a *alert.Alert) string {
@@ -57,10 +63,13 @@ func (n *Normaliser) evaluateTeams(a *alert.Alert) (isLeft truthSet, team string
 	for i := range n.teams {
 		t := &n.teams[i]
 		selects := t.evaluate(a)
+		if selects != mayBeFalse && n.teamLedgers != nil && n.teamLedgers.Skips(t.Name, a) {
+			continue
+		}
 		if selects == mayBeTrue {
 			return mayBeFalse, t.Name
 		}
-		if n.wasSentToTeam != nil && n.wasSentToTeam(t.Name, a) {
+		if n.teamLedgers != nil && n.teamLedgers.Keeps(t.Name, a) {
 			return mayBeFalse, t.Name
 		}
 		if selects == mayBeEither {

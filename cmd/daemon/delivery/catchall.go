@@ -15,35 +15,93 @@ import (
 // A catch-all evaluates its teams' selections itself, and never waits for their pipelines. So a
 // team's mute, hold or outage diverts nothing.
 
-// WasSentToTeam returns a function that reports whether a team of the catch-all has been sent the
-// alert, and so gets its changes whatever it selects now. An alert that was reopened after its end
-// does not count.
-func WasSentToTeam(st *state.State, catchAll settings.Destination, origins settings.Origins) func(team string, a *alert.Alert) bool {
-	type teamLedger struct {
-		pipeline, origin string
-		lifeCycle        decide.LifeCycle
+// TeamLedgers implements normalise.TeamLedgers with the replicated state.
+type TeamLedgers struct {
+	state     *state.State
+	catchAll  pipelineLedger
+	teams     map[string]pipelineLedger
+	createdAt alert.Millis
+}
+
+// pipelineLedger says where the state has a pipeline, and how to read its entries.
+type pipelineLedger struct {
+	name, origin string // they differ after a rename
+	lifeCycle    decide.LifeCycle
+	startsNow    bool // its FirstStart is "now"
+	sendsSkipped bool
+}
+
+// NewTeamLedgers returns the ledgers of the teams that the catch-all names.
+func NewTeamLedgers(st *state.State, cfg *settings.Cluster, catchAll settings.Destination, origins settings.Origins) *TeamLedgers {
+	ledgerOf := func(d settings.Destination) pipelineLedger {
+		policy := cfg.SendPolicy(d)
+		return pipelineLedger{
+			name:         d.Pipeline(),
+			origin:       origins.ByPipeline[d.Pipeline()].Pipeline,
+			lifeCycle:    d.LifeCycle(),
+			startsNow:    policy.FirstStart == "now",
+			sendsSkipped: policy.SendSkipped,
+		}
 	}
-	teams := map[string]teamLedger{}
+
+	l := &TeamLedgers{state: st, catchAll: ledgerOf(catchAll), teams: map[string]pipelineLedger{}, createdAt: alert.MillisOf(time.Now())}
 	for _, d := range catchAll.Unless {
-		teams[d.Name] = teamLedger{pipeline: d.Pipeline(), origin: origins.ByPipeline[d.Pipeline()].Pipeline, lifeCycle: d.LifeCycle()}
+		l.teams[d.Name] = ledgerOf(d)
+	}
+	return l
+}
+
+// Keeps reports whether the team has been sent the alert, and so gets its changes. A new fault is no
+// such change, because a team is told of that only while it selects the alert.
+func (l *TeamLedgers) Keeps(name string, a *alert.Alert) bool {
+	team := l.teams[name]
+	last := l.entry(team, a.ID).Last
+
+	isOpenAgain := a.FailedSinceResolved || alert.MillisOf(a.LastModified) > last.LastModified
+	wasReopened := team.lifeCycle.IsEndState(last.State) && !team.lifeCycle.IsEndState(a.ResolutionState) && isOpenAgain
+	// The team may or may not have read the repeat yet.
+	hasUnsentRepeat := last.Repeat.Unreported || a.RepeatCount > int64(last.Repeat.Count)
+	failedAgain := last.Repeat.IsCounted && hasUnsentRepeat && a.ResolutionState == alert.StateNew
+	return last.IsConfirmed() && !wasReopened && !failedAgain
+}
+
+// Skips reports whether the alert is older than the team, but not than the catch-all. If a mute or a
+// summary has held it back there, a new team would otherwise take it from the only pager that sends it.
+func (l *TeamLedgers) Skips(name string, a *alert.Alert) bool {
+	team := l.teams[name]
+	entry := l.entry(team, a.ID)
+	if team.sendsSkipped || entry.Last.Exists() {
+		return false
 	}
 
-	return func(name string, a *alert.Alert) bool {
-		// A renamed team's entries keep the old name until its old pipeline has stopped. In this
-		// order, they are found even if they move between the two reads.
-		team := teams[name]
-		var last ledger.Last
-		if team.origin != team.pipeline {
-			last = st.Entry(team.origin, a.ID).Last
-		}
-		if team.origin == team.pipeline || st.HasStarted(team.pipeline) {
-			last = st.Entry(team.pipeline, a.ID).Last
-		}
+	isUnread := entry.Baseline.Kind == ledger.NoBaseline
+	isOlder := entry.Baseline.Kind == ledger.BaselineOlder || isUnread && alert.MillisOf(a.LastModified) < l.floor(team)
+	return isOlder && alert.MillisOf(a.TimeAdded) >= l.floor(l.catchAll)
+}
 
-		isOpenAgain := a.FailedSinceResolved || alert.MillisOf(a.LastModified) > last.LastModified
-		wasReopened := team.lifeCycle.IsEndState(last.State) && !team.lifeCycle.IsEndState(a.ResolutionState) && isOpenAgain
-		return last.IsConfirmed() && !wasReopened
+// entry returns the pipeline's entry of an alert. A renamed pipeline's entries keep the old name until
+// the old pipeline has stopped. In this order, they are found even if they move between the two reads.
+func (l *TeamLedgers) entry(p pipelineLedger, id alert.ID) (entry ledger.Entry) {
+	if p.origin != p.name {
+		entry = l.state.Entry(p.origin, id)
 	}
+	if p.origin == p.name || l.state.HasStarted(p.name) {
+		entry = l.state.Entry(p.name, id)
+	}
+	return entry
+}
+
+// floor returns the time before which the pipeline's first start has skipped changes, or will skip them.
+func (l *TeamLedgers) floor(p pipelineLedger) alert.Millis {
+	for _, name := range []string{p.origin, p.name} {
+		if position, _ := l.state.Pipeline(name); position.Started || position.Floor != 0 {
+			return position.Floor
+		}
+	}
+	if p.startsNow {
+		return l.createdAt
+	}
+	return 0
 }
 
 // maxSCOMClockLag is how far SCOM's clock is assumed to be behind, before the first poll has read it.

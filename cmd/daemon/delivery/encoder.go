@@ -38,7 +38,7 @@ func (c *clientSet) newEncoder(r *Runner, term cluster.Term, spec *pipelineSpec)
 	compile := func(group string) (*normalise.Normaliser, error) {
 		n, err := normalise.Compile(c.encoderConfig(r, group, spec))
 		if err == nil && spec.destination.IsCatchAll() {
-			n.LeaveSentAlertsToTeams(WasSentToTeam(r.state, spec.destination, r.origins(c)))
+			n.UseTeamLedgers(NewTeamLedgers(r.state, c.cfg, spec.destination, r.origins(c)))
 		}
 		return n, err
 	}

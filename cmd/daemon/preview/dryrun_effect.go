@@ -63,7 +63,7 @@ func (r *DryRun) newEffectCounter(d settings.Destination) (e *effectCounter, war
 		return nil, fmt.Errorf("the alerts that would be sent now are not counted, because the Groups could not be read: %w", err)
 	}
 
-	t.proposed.LeaveSentAlertsToTeams(delivery.WasSentToTeam(r.state, d, r.origins))
+	t.proposed.UseTeamLedgers(delivery.NewTeamLedgers(r.state, r.tried, d, r.origins))
 	cfg := delivery.PipelineConfig(r.tried, d, 0)
 	mutes := r.triedMutes.ForDestination(d.Name, r.triedVersion)
 	moves := d.DropsDuplicates() && !d.SameReceiver(from.Destination)
@@ -84,7 +84,7 @@ func (r *DryRun) newEffectCounter(d settings.Destination) (e *effectCounter, war
 	// nothing. The tried settings may repair the groups, so every alert that they would send counts as
 	// an effect of the change.
 	if t.current != nil && !e.lacksAllAlerts && r.groups.fault(e.groupsInUse) == nil {
-		t.current.LeaveSentAlertsToTeams(delivery.WasSentToTeam(r.state, from.Destination, settings.Origins{}))
+		t.current.UseTeamLedgers(delivery.NewTeamLedgers(r.state, from.LastSettings, from.Destination, settings.Origins{}))
 		cfgInUse := delivery.PipelineConfig(from.LastSettings, from.Destination, 0)
 		mutesInUse := r.mutesInUse.ForDestination(from.Destination.Name, r.triedVersion-1)
 		e.forecastInUse = delivery.NewForecast(r.state, from.Pipeline, cfgInUse, t.current, mutesInUse)
