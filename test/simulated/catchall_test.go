@@ -310,3 +310,63 @@ func TestAnAlertThatWentToItsTeamIsDeliveredAndFoundByThatTeam(t *testing.T) {
 		}
 	})
 }
+
+func TestANewTeamLeavesTheCatchAllAnAlertThatItWouldSkip(t *testing.T) {
+	withTeams(t, site{}, func(s *teamSite) {
+		s.muteForMinutes(5, v1.MuteSelection{Host: "web01"})
+		s.change("primary", `"web", "print"]`, `"print"]`, `"Computers": ["web*", "iis*"]`, `"Computers": ["iis*"]`)
+		muted := s.raiseOn("web01", "Site is down")
+		s.pass(time.Minute)
+
+		const newTeam = `{"Name": "app", "Type": "pagerduty", "Url": "http://dba:80", "RoutingKey": "file:key", "Computers": ["web*"]},`
+		s.change("primary", `"Destinations": [`, `"Destinations": [`+newTeam, `"print"]`, `"print", "app"]`)
+		s.pass(time.Minute)
+		s.wanted[s.raiseOn("web02", "Site is down")] = []string{"dba"}
+		s.wanted[muted] = []string{"noc"}
+		s.pass(3 * time.Minute)
+		s.expectPages("after the mute")
+	})
+}
+
+func TestARuleThatFailsAgainPagesTheCatchAllOnceItsTeamNoLongerSelectsIt(t *testing.T) {
+	withTeams(t, site{}, func(s *teamSite) {
+		byHost, byGroup := s.raiseOn("iis08", "Backup has failed"), s.printerFails()
+		s.wanted[byHost] = []string{"web"}
+		s.wanted[byGroup] = []string{"print"}
+		s.pass(10 * time.Minute)
+		s.group.Repeat(byHost)
+		s.expectPages("after a failure that the team is sent")
+
+		s.change("primary", `, "iis*"`, "")
+		s.group.SetMembers(printServers, nil)
+		s.expectPages("after the teams were narrowed")
+
+		// The teams read the failures long before the catch-all may send them.
+		s.muteForMinutes(3, v1.MuteSelection{Destination: "noc", All: true})
+		s.group.Repeat(byHost)
+		s.group.Repeat(byGroup)
+		s.pass(3 * time.Minute)
+		s.wanted[byHost] = []string{"noc", "web"}
+		s.wanted[byGroup] = []string{"noc", "print"}
+		s.expectPages("after the next failures")
+	})
+}
+
+func TestNoPagerIsMarkedBesideAQuietGroupAndALaterCatchAll(t *testing.T) {
+	withTeams(t, site{}, func(s *teamSite) {
+		s.change("primary", `"Unless": ["dba", "web", "print"]`, `"Computers": ["dc*"]`)
+		s.pass(time.Minute)
+		orphan := s.raiseOn("app1", "Service has stopped")
+		expectMark := func(when string) {
+			s.pass(2 * time.Minute)
+			if got := s.found(v1.TraceQuery{What: v1.TracedNoPager}); !slices.Equal(got, []string{orphan}) {
+				t.Errorf("%s: the search finds %q, want %s", when, got, orphan)
+			}
+		}
+		expectMark("while the group has no alerts")
+
+		const catchAll = `{"Name": "rest", "Type": "pagerduty", "Url": "http://noc:80", "RoutingKey": "file:key", "Unless": ["web"]},`
+		s.change("primary", `"Destinations": [`, `"Destinations": [`+catchAll)
+		expectMark("after a catch-all was added, which skips it")
+	})
+}

@@ -51,6 +51,7 @@ func (t *Tracer) traceInputs(ctx context.Context) explain.Inputs {
 		position, _ := t.state.Pipeline(name)
 		vanished := position.Flags.Vanished
 		policy := reminderPolicy(cfg, d)
+		live, _ := lists.Find(status.Pipelines, func(p v1.Pipeline) bool { return p.Name == name })
 		inputs.Destinations = append(inputs.Destinations, explain.Destination{
 			Pipeline:          name,
 			IsLAM:             d.Type == settings.TypeLAM,
@@ -69,15 +70,10 @@ func (t *Tracer) traceInputs(ctx context.Context) explain.Inputs {
 			InterruptsPeople:  d.LifeCycle().InterruptsPeople(),
 			EndsAtResolved:    d.LifeCycle().IsEndState(alert.StateResolved),
 			NeedsRefresh:      d.LifeCycle().NeedsRefresh,
-			RateLimited: slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool {
-				return p.Name == name && isRateLimited(p)
-			}),
-			WaitsForSCOM: slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool {
-				return p.Name == name && p.Phase == pipeline.PhaseSCOMDown
-			}),
-			Behind: slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool {
-				return p.Name == name && p.Flow.Waiting > 0 && p.Flow.MoreWaiting
-			}),
+			LastPoll:          alert.MillisOf(live.LastPoll),
+			RateLimited:       isRateLimited(live),
+			WaitsForSCOM:      live.Phase == pipeline.PhaseSCOMDown,
+			Behind:            live.Flow.Waiting > 0 && live.Flow.MoreWaiting,
 
 			RemindInterval:             policy.RemindInterval,
 			QuietInterval:              policy.QuietInterval(),

@@ -55,6 +55,7 @@ type Destination struct {
 	// destination gets every alert.
 	Selection        string
 	Cursor, Floor    alert.Millis // FirstStart skips the changes before Floor
+	LastPoll         alert.Millis // by the leader's clock; zero if unknown
 	AddedAt          alert.Millis // when it first appeared in the settings; zero if unknown
 	Restored         bool         // it comes from a backup, so it existed before AddedAt and Floor
 	WaitsForSCOM     bool

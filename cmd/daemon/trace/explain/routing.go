@@ -2,11 +2,13 @@ package explain
 
 import (
 	"slices"
+	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/lists"
+	"scomconnector/poller/ledger"
 )
 
 // withoutRouting drops the lines of the destinations that do not select an alert, if another
@@ -25,7 +27,21 @@ func hasNoPager(traces []*alertTrace) bool {
 		return false
 	}
 	pagers := lists.Filter(traces, func(s *alertTrace) bool { return s.dest.Pages })
-	return len(pagers) > 0 && !slices.ContainsFunc(pagers, func(s *alertTrace) bool { return !s.isLeftOut() })
+	others := lists.Filter(pagers, func(s *alertTrace) bool { return !s.isLeftOut() })
+	if len(others) == 0 {
+		return len(pagers) > 0
+	}
+	// A pager that was added later does not close the gap. But people are assumed to know of an alert that
+	// is older than all pagers.
+	wasPaging := func(s *alertTrace) bool { return s.isLeftOut() && s.raisedAt >= s.dest.Floor }
+	return slices.ContainsFunc(pagers, wasPaging) && lists.Count(others, (*alertTrace).isSkippedAsOlder) == len(others)
+}
+
+// isSkippedAsOlder reports whether FirstStart keeps the alert from the destination.
+func (s *alertTrace) isSkippedAsOlder() bool {
+	entry := s.Entry(s.dest.Pipeline, s.id)
+	isOlder := entry.Baseline.Kind == ledger.BaselineOlder || s.latest.LastModified < s.dest.Floor
+	return isOlder && !s.dest.SendsSkipped && !entry.Last.Exists() && s.firstReceipt == nil && s.sendRequest == nil
 }
 
 // isLeftOut reports whether the destination's selection has kept the alert from it. Maintenance mode
@@ -44,10 +60,18 @@ func (s *alertTrace) isLeftOut() bool {
 	return !awaitsEndOfMaintenance && !s.Entry(s.dest.Pipeline, s.id).Last.IsConfirmed()
 }
 
+// usualPollTime is how long before its end a poll is assumed to have begun.
+const usualPollTime = 30 * time.Second
+
 // isOutsideGroups reports whether a destination that has no entry for the alert would have read it
 // by now, if it were in its Groups.
 func (s *alertTrace) isOutsideGroups() bool {
-	return len(s.dest.Groups) > 0 && s.raisedAt <= s.dest.Cursor && s.latest.LastModified >= s.dest.Floor
+	if len(s.dest.Groups) == 0 || s.latest.LastModified < s.dest.Floor {
+		return false
+	}
+	// The cursor moves only with the alerts of the groups, which may be quiet for days.
+	hasPolledSince := len(s.allEntries) > 0 && s.dest.LastPoll.Sub(s.allEntries[0].At) > usualPollTime
+	return s.raisedAt <= s.dest.Cursor || hasPolledSince && s.blocker(s.dest) == ""
 }
 
 // selectsLine reports whether the query's destination and outcome select a line.

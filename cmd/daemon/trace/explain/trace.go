@@ -189,7 +189,7 @@ func (t *tracer) summarize(alerts [][]v1.TracedAlert) string {
 
 	deliveredTo := "Moogsoft"
 	notSentTo := "Moogsoft"
-	var unpaged, denied, filtered, unconfirmed, outdated int
+	var unpaged, denied, summarised, filtered, unconfirmed, outdated int
 	isRouted := false
 	for _, all := range alerts {
 		configured := all[:lists.Count(all, func(a v1.TracedAlert) bool { return !a.Removed })] // see rankIn
@@ -207,8 +207,10 @@ func (t *tracer) summarize(alerts [][]v1.TracedAlert) string {
 			return text // the alert's stream has no destination any more
 		case anyLine(func(a v1.TracedAlert) bool { return a.Word == wordResolveOnly }):
 			unpaged++
-		case anyLine(func(a v1.TracedAlert) bool { return a.Delivery == v1.DeliveryNone }):
+		case anyLine(func(a v1.TracedAlert) bool { return a.Delivery == v1.DeliveryNone && a.Fate != v1.TracedSummarised }):
 			denied++
+		case anyLine(func(a v1.TracedAlert) bool { return a.Fate == v1.TracedSummarised }):
+			summarised++
 		case anyLine(func(a v1.TracedAlert) bool {
 			return a.Delivery == v1.DeliveryUnconfirmed && a.Fate == v1.TracedHeld
 		}) &&
@@ -237,6 +239,9 @@ func (t *tracer) summarize(alerts [][]v1.TracedAlert) string {
 	if denied > 0 {
 		text += " " + subjectFor(denied) + " not sent to " + notSentTo + "."
 	}
+	if summarised > 0 {
+		text += " " + subjectFor(summarised) + " held back for a summary."
+	}
 	if unpaged > 0 {
 		text += " No page is recorded for " + human.Count(unpaged, "alert", "alerts") + ", only the resolve."
 	}
@@ -254,7 +259,7 @@ func (t *tracer) summarize(alerts [][]v1.TracedAlert) string {
 		text += " The last change of " + human.Count(outdated, "alert", "alerts") + " is not known to be delivered."
 	}
 	switch {
-	case unpaged+denied+filtered+unconfirmed+outdated > 0:
+	case unpaged+denied+summarised+filtered+unconfirmed+outdated > 0:
 	case len(alerts) > 1 && !t.found.Truncated:
 		text += " All were delivered to " + deliveredTo + "."
 	default:
