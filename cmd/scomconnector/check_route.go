@@ -40,7 +40,7 @@ func parseAlertFlags(values []string) (*routeCheck, error) {
 
 		for i, field := range fields {
 			name := strings.ToLower(field[1])
-			value := strings.TrimSpace(parts[i+1])
+			value := unquoted(strings.TrimSpace(parts[i+1]))
 			if name == "group" {
 				route.groups = append(route.groups, value)
 				continue
@@ -55,6 +55,15 @@ func parseAlertFlags(values []string) (*routeCheck, error) {
 		}
 	}
 	return route, nil
+}
+
+// unquoted removes the quotes that a Filter would have around the value.
+func unquoted(value string) string {
+	isQuoted := len(value) >= 2 && strings.ContainsAny(value[:1], `"'`) && value[0] == value[len(value)-1]
+	if isQuoted {
+		return value[1 : len(value)-1]
+	}
+	return value
 }
 
 // run returns the destinations that select the alert, and adds the outcome to the report.

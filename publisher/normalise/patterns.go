@@ -1,6 +1,7 @@
 package normalise
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"regexp/syntax"
@@ -14,8 +15,9 @@ var (
 	// wildcardForm matches a pattern that has no syntax of a regular expression besides stars and dots.
 	wildcardForm = regexp.MustCompile(`^[\pL\pN _.*-]+$`)
 	// windowsNameInPattern matches a drive, or a name in capitals, that is followed by one backslash
-	// and a word, as in D:\data or CONTOSO\svc.
-	windowsNameInPattern = regexp.MustCompile(`(?:\b[A-Za-z]:|[A-Z][A-Z0-9]+)(\\[A-Za-z])[A-Za-z]+`)
+	// and a word, as in D:\data or CONTOSO\tom. In small letters it matches only a service account,
+	// because is\sdown means a blank.
+	windowsNameInPattern = regexp.MustCompile(`(?:\b[A-Za-z]:|[A-Z][A-Z0-9]+)(\\[A-Za-z])[A-Za-z]+|\w+(\\s)vc`)
 )
 
 // patternMistakes finds the constant patterns of matches that do not mean what their author has typed.
@@ -33,7 +35,7 @@ func patternMistakes(root *ast.Node) (mistakes []error) {
 		if found := windowsNameInPattern.FindStringSubmatch(pattern.Value); found != nil {
 			mistakes = append(mistakes, fmt.Errorf(
 				"in %s, matches does not read %s as a backslash and a letter: %s. If you mean %[2]s, put it in round brackets",
-				found[0], found[1], patternBackslashHint))
+				found[0], cmp.Or(found[1], found[2]), patternBackslashHint))
 		} else if err := wildcardMistake(pattern.Value); err != nil {
 			mistakes = append(mistakes, err)
 		}

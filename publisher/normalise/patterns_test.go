@@ -39,6 +39,7 @@ func TestAWildcardInAPatternIsRefusedWithTheRightForm(t *testing.T) {
 func TestAWindowsNameInAPatternIsRefusedWithTheRightForm(t *testing.T) {
 	for pattern, isRefused := range map[string]bool{
 		`D:\\data`: true, `^c:\\Windows`: true, `CONTOSO\\svc`: true, `CONTOSO\\tom`: true, `SQL01\\SALES`: true,
+		`contoso\\svc`: true, `Contoso\\svc_sql`: true,
 		`C:\\Users`: true, `C:\\Program Files`: true, `contoso\\jane`: true,
 		`D:\\\\data`: false, `SQL\\d+`: false, `SQL\\s+Server`: false, `is\\sdown`: false, `Error:\\sfull`: false,
 		`\\bSQL\\b`: false, `WEB01\\.contoso`: false, `SQL(\\s)Server`: false,
