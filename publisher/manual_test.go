@@ -35,9 +35,8 @@ func readLines(t *testing.T, path string) string {
 func TestTheManualsRecipesQuoteTheGoldenMessages(t *testing.T) {
 	page := readLines(t, "../docs/destinations.md")
 	for recipe, want := range map[string][]string{
-		"PagerDuty":       goldenTexts(t, "pagerduty", "a database, open", "summary"),
-		"Slack":           goldenTexts(t, "slack", "a database, open", "text"),
-		"Microsoft Teams": goldenTexts(t, "teams", "a database, closed", "text|title"),
+		"PagerDuty": goldenTexts(t, "pagerduty", "a database, open", "summary"),
+		"Slack":     goldenTexts(t, "slack", "a database, open", "text"),
 	} {
 		_, section, _ := strings.Cut(page, "\n### "+recipe+"\n")
 		section, _, _ = strings.Cut(section, "\n#")

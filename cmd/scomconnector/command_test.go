@@ -48,7 +48,7 @@ func TestAMistakeOnTheCommandLineIsExplained(t *testing.T) {
 		"completion":              "needs a subcommand: bash, zsh, fish, powershell",
 		"cert old.crt":            `cert has no subcommand "old.crt"`,
 		"mute --alert Low disk":   `"disk": a value with blanks needs quotation marks`,
-		"mute --host a --host b":  "it is given more than once",
+		"mute --for 1h --for 2h":  "it is given more than once",
 		"status -json":            "a flag begins with two hyphens",
 		"init -host x":            "a flag begins with two hyphens",
 		"status \x1b[2J":          "unexpected argument \"\uFFFD[2J\"",

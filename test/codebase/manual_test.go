@@ -250,6 +250,8 @@ func TestTheManualsCommandsWork(t *testing.T) {
 				continue
 			case slices.ContainsFunc(args, func(a string) bool { return a == "KEY" || a == "ID" || a == "FILE" || a == "COMMAND" }):
 				continue
+			case args[0] == "check" && slices.Contains(args, "--alert"):
+				continue // it needs a file with teams: the transcripts of cmd/scomconnector have some
 			case what == "destination add":
 				continue // it would call the vendor: test/processes runs it with a stand-in
 			case what == "destination remove":
@@ -275,6 +277,9 @@ func TestTheManualsCommandsWork(t *testing.T) {
 				args = []string{"config", "show", "--out", filepath.Join(t.TempDir(), args[3]), "--node", node}
 			case what == "config schema":
 				args = replaced(args, args[len(args)-1], filepath.Join(t.TempDir(), "schema.json"))
+			case slices.Contains(args, "@servers.csv"):
+				p.WriteFile(p.Path("servers.csv"), "Host,Owner\r\nweb01,web\r\nsql07,dba\r\n")
+				args = append(replaced(args, "@servers.csv", "@"+p.Path("servers.csv")), "--node", node)
 			case args[0] == "backup":
 				args = []string{"backup", filepath.Join(t.TempDir(), args[1]), "--node", node}
 			case args[0] == "init" && !strings.Contains(line, "--out"):

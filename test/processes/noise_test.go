@@ -68,7 +68,13 @@ func TestEachSuggestionOfTheNoiseReportRemovesWhatItSays(t *testing.T) {
 	own, pasted := filepath.Join(s.Procs[0].Dir, "SCOMConnectorConfig.json"), s.Path("pasted.json")
 	sent := func(keys string) int { // by the ordinary simulate, which shares no counting with the report
 		s.WriteFile(pasted, strings.Replace(string(s.ReadFile(own)), filter, keys, 1))
-		d := printed[v1.Simulation](s, "simulate "+pasted).Destinations[0]
+		// The exit code is 3 if a suggestion takes Critical alerts from Moogsoft.
+		code, text := rig.RunProgram(t, nil, "simulate", pasted, "--json", "--node", filepath.Join(s.Procs[0].Dir, "node.json"))
+		var result v1.Simulation
+		if err := json.Unmarshal([]byte(text), &result); err != nil || code != 0 && code != 3 {
+			t.Fatalf("simulate %s: exit code %d, %v\n%s", keys, code, err, text)
+		}
+		d := result.Destinations[0]
 		return d.SentThen - d.Spared
 	}
 	onlyErrors := strings.NewReplacer("int(name) > 0", "false").Replace
