@@ -12,6 +12,9 @@ import (
 )
 
 // linkSubjects has texts of each page that a release names, one for each subject that its messages promise there.
+//
+// Messages of 0.7.0 also refer to "the upgrade notes", without a path. That page is not promised:
+// the changelog has the upgrade steps, and 0.7.0 installs its own copy of the page.
 var linkSubjects = map[string][]string{
 	"alerts.md":            {"# Prometheus alerts"},
 	"api.md":               {"# Close an alert"},
@@ -25,7 +28,6 @@ var linkSubjects = map[string][]string{
 	"noise.md":             {"CLAUSE"},
 	"scom.md":              {"# Events", "# Several management groups", "SDK gateway", "SystemDefaultTlsVersions", "SchUseStrongCrypto"},
 	"settings.md":          {"# node.json", "# SCOMConnectorConfig.json", "# Completion in an editor", "# Events"},
-	"upgrade-notes.md":     {"older `.msi`", "# Expressions with a new meaning"},
 }
 
 // Installed programs, their settings files and loaded rules keep their links when the manual changes.

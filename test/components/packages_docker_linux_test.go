@@ -47,7 +47,7 @@ func (s *fleet) upgraded(version string) {
 	rig.CheckDuration(s.t, "the longest time without a leader", longest, 2*time.Second)
 }
 
-// addMissingTokens follows the upgrade notes on a node that has only the operator token. The test
+// addMissingTokens follows the changelog on a node that has only the operator token. The test
 // itself sends no token, like Moogsoft's own moobot.
 func (s *fleet) addMissingTokens(node string) {
 	s.t.Helper()

@@ -31,7 +31,7 @@ type meaningCases struct {
 	Alerts       []scomtest.Alert
 	Shared       map[string]any
 	Destinations []map[string]any // entries of the settings' Destinations; the test adds the addresses
-	// Corrections are the only differences from the golden file. Note is a passage of the upgrade notes.
+	// Corrections are the only differences from the golden file. Note is a passage of the changelog.
 	Corrections []struct {
 		Note        string
 		Gone, Added []string
@@ -62,14 +62,14 @@ func goldenMeaning(t *testing.T) []string {
 // An alert that the last release has opened must be closed under the same signature, and the same settings must select the same alerts.
 func TestSettingsMeanWhatTheyMeantInTheLastRelease(t *testing.T) {
 	rig.Parallel(t)
-	notes, err := os.ReadFile("../../docs/upgrade-notes.md")
+	changelog, err := os.ReadFile("../../CHANGELOG.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := goldenMeaning(t)
 	for _, c := range readMeaningCases(t).Corrections {
-		if c.Note == "" || !strings.Contains(string(notes), c.Note) {
-			t.Errorf("the upgrade notes do not say %q", c.Note)
+		if c.Note == "" || !strings.Contains(string(changelog), c.Note) {
+			t.Errorf("the changelog does not say %q", c.Note)
 		}
 		want = append(without(want, c.Gone), c.Added...)
 	}
