@@ -1,6 +1,11 @@
 // Command agenttools simulates Windows' certutil, certreq and net for the tests in test/components.
 // Its file name selects the tool. It appends each call to the file $AGENTTOOLS_LOG, and fails the
 // calls that begin with $AGENTTOOLS_FAIL.
+//
+// The sources for an agent's certificate request are:
+//
+//   - https://learn.microsoft.com/windows-server/administration/windows-commands/certreq_1
+//   - https://learn.microsoft.com/system-center/scom/obtain-certificate-windows-server-and-operations-manager
 package main
 
 import (

@@ -15,8 +15,8 @@
 // requests without a CSRF header, returns rows in random order and some of them twice, and makes an
 // empty column null, empty or absent, depending on the row.
 //
-// docs/development/testing.md links to the sources. [Assumptions] lists the connector's assumptions
-// that have no source, with the switches for each plausible alternative.
+// [Assumptions] lists the connector's assumptions that have none of the sources below, with the
+// switches for each plausible alternative.
 //
 // In SCOM, a row may become visible long after its LastModified. [Options.LateCommit] and
 // [Group.RaiseLate] create such rows. [Group.ReturnedVersions] and [Group.ConfirmedVersions] list
@@ -28,4 +28,18 @@
 //
 // All randomness comes from [Options.Seed]. Timestamps come from [Options.Now], and waits use package
 // time. Both are simulated inside a testing/synctest bubble.
+//
+// # Sources
+//
+// Names of the form OWNER/NAME are repositories on GitHub.
+//
+//   - Routes and responses: https://learn.microsoft.com/rest/api/operationsmanager, from
+//     MicrosoftDocs/opsmgr-docs-rest-apis at b264f00.
+//   - What clients send and expect: opslogix/SCOM-Alerts-Manager at cf86628,
+//     opslogix/SCOM-Data-Source-Grafana at fa0dac6, and ansible-collections/microsoft.scom at d88fd89.
+//   - The logons that Active Directory counts: Microsoft's TechNet wiki, article 32490.
+//   - A group's computers, versions, and refused closes: manage-create-web-dashboard-custom.md,
+//     whats-new-om-*.md and manage-alert-created-by-monitor.md in MicrosoftDocs/SystemCenterDocs.
+//   - The watchers' paths: the monitors GatewayMSAvailability and CollectionMSAvailability on
+//     https://systemcenter.wiki.
 package scomtest

@@ -1,5 +1,11 @@
 // Runs the moobot in Rhino: ten threads close alerts while the connector is down and Scheduler runs its job. Then the connector returns.
 // Texts and numbers reach the moobot as objects of Java, as they do from a method that returns Object.
+//
+// The sources for moolets and moobots are:
+//   https://docs.moogsoft.com/en/alert-manager.html
+//   https://docs.moogsoft.com/Enterprise.8.0.0/en/scheduler-moolet.html
+//   https://docs.moogsoft.com/v9/en/rest-v2.html
+//   https://docs.moogsoft.com/v9/en/updateclosedalert-264539.html
 var source = readFile(arguments[0], "US-ASCII");
 var concurrent = java.util.concurrent;
 var constants = new concurrent.ConcurrentHashMap();

@@ -3,6 +3,9 @@
 //
 // It follows Microsoft's references for az, for tables and for data collection rules. It rejects
 // every command, option and query that it does not simulate.
+//
+// The sources are tutorial-logs-ingestion-api.md, create-custom-table.md and
+// data-collection-rule-structure.md in https://github.com/MicrosoftDocs/azure-monitor-docs.
 package aztest
 
 import (

@@ -17,4 +17,8 @@
 // of the same name, and times are not marked as UTC. Where versions may differ, the simulator takes
 // the more awkward reading: interfaces are implemented explicitly, the SDK prints to standard output,
 // and some values are fetched, or fail, only when they are read.
+//
+// The sources are the public members of the assemblies of 2012 R2 and 2016, and Microsoft's reference
+// for 2012, which begins with ManagementGroup.Connect:
+// https://learn.microsoft.com/previous-versions/system-center/developer/bb424152%28v=msdn.10%29
 package sdktest
