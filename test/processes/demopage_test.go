@@ -110,6 +110,18 @@ func checkReadmeViews(b *browser.Browser, nodeURL, receivingURL string) {
 	}
 }
 
+// renewStormPicture waits for the summary of the demo's storm, which begins after a minute.
+func renewStormPicture(b *browser.Browser, receivingURL string) {
+	b.T.Helper()
+	rig.Await(b.T, "PagerDuty and Slack show a summary", 3*time.Minute, func() bool {
+		b.LoadOn(receivingURL, browser.Laptop)
+		return !slices.ContainsFunc([]string{"#pagerduty", "#slack"}, func(column string) bool {
+			return !strings.Contains(strings.Join(b.Texts(column), ""), "or more other objects")
+		})
+	})
+	b.Screenshot(filepath.Join(*readmePictures, "storm.png"), browser.Laptop.Width, 400)
+}
+
 func TestTheDemosPageInABrowser(t *testing.T) {
 	rig.ParallelLong(t)
 	skipWithoutSignals(t)
@@ -138,6 +150,10 @@ func TestTheDemosPageInABrowser(t *testing.T) {
 	b.LoadOn(link, browser.Laptop)
 	b.AwaitTrue("the alert of a message's link", time.Minute,
 		fmt.Sprintf(`%q.endsWith(new URLSearchParams(location.search).get("alert")) && document.querySelector("#followed dl")`, link))
+
+	if *readmePictures != "" {
+		renewStormPicture(b, page)
+	}
 
 	s.interrupt()
 	b.AwaitTrue("that the demo has stopped", time.Minute, `!document.getElementById("stopped").hidden`)
