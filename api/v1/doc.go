@@ -4,6 +4,7 @@
 //
 // Other programs may import the package, so its exported names are frozen and it has no third-party
 // dependencies. Some names need a translation: a "LAM" is a server of any destination, an "order"
-// is a request body, "held back" means filtered out or muted, and "parked" means rejected and kept
-// for an operator. Names such as Filter and FirstStart in the comments are keys of the settings.
+// is a request body, and "parked" means rejected and kept for an operator. "Held" means filtered
+// out, except in the names of mutes and summaries, whose alerts may still be sent. Names such as
+// Filter and FirstStart in the comments are keys of the settings.
 package v1

@@ -7,10 +7,11 @@ import "time"
 type Filtered struct {
 	Since  time.Time `json:"since,omitzero"` // when the counting began
 	Passed int       `json:"passed"`
-	Held   int       `json:"held"` // filtered out
+	Held   int       `json:"held"` // filtered out, not delayed
 }
 
-// HeldAlert is an alert that the setting Filter, GlobalFilter or Computers excludes.
+// HeldAlert is an alert that is filtered out: the setting Filter, GlobalFilter or Computers
+// excludes it.
 type HeldAlert struct {
 	Alert    string `json:"alert"` // the alert's ID in SCOM
 	Name     string `json:"name"`

@@ -79,7 +79,7 @@ type HistoryHour struct {
 	To         []HistoryCount `json:"to"`         // Delivered, by the server that accepted the change
 	By         []HistoryCount `json:"by"`         // HeldBack, by the part of the Filter that excluded the change
 	Quiet      []HistoryCount `json:"quiet"`      // NothingNew, by reason
-	// HeldFrom breaks HeldBack down by destination.
+	// HeldFrom counts the changes that were filtered out, by destination.
 	HeldFrom []HistoryCount `json:"heldFrom,omitempty"`
 	// Changes counts each change once, however many destinations there are.
 	Changes int `json:"changes"`

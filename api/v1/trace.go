@@ -8,7 +8,7 @@ import (
 
 // The values of TracedAlert.Fate: the outcome of an alert at one destination.
 const (
-	TracedHeld       = "held"       // the destination does not select the alert
+	TracedHeld       = "held"       // filtered out: the destination does not select the alert
 	TracedMuted      = "muted"      // the alert is muted, or ended during a mute
 	TracedSummarised = "summarised" // the alert is held back, and a summary stands for it
 	TracedWaiting    = "waiting"    // not delivered yet: for example queued, on hold, or retried

@@ -187,7 +187,7 @@ func removeSendRequest(s *State, part Part) {
 }
 
 // noteSendRequests adds a note for each open send request that may have been made after the cluster
-// split, because the other side's Filter may hold the alert back.
+// split, because the other side's Filter may exclude the alert.
 func (m *merger) noteSendRequests() {
 	for _, p := range m.state.Pipelines() {
 		for _, request := range m.state.SendRequests(p.Name) {

@@ -14,10 +14,10 @@ func TestTheFilterIsCountedByAlertAndNotByRow(t *testing.T) {
 		put := func(n int, owner string, state uint8) {
 			r.scom.put(alert.Alert{ID: id(n), LastModified: r.scom.now(), ResolutionState: state, Owner: owner}, 0)
 		}
-		check := func(when string, passed, held int) {
+		check := func(when string, passed, filteredOut int) {
 			t.Helper()
-			if f := r.p.Status().Filter; f.Passed != passed || f.Filtered != held || f.Since.IsZero() {
-				t.Errorf("%s: %+v, want %d passed and %d held back", when, f, passed, held)
+			if f := r.p.Status().Filter; f.Passed != passed || f.Filtered != filteredOut || f.Since.IsZero() {
+				t.Errorf("%s: %+v, want %d passed and %d filtered out", when, f, passed, filteredOut)
 			}
 		}
 		for n := range 10 {

@@ -99,7 +99,7 @@ func TestWhatNoPollShowsArrivesWithinTwoMinutes(t *testing.T) {
 		change func(*site, *alert)
 		want   string
 	}{
-		{"maintenance ends", nil, (*site).heldBack, (*site).toggleMaintenance, "open"},
+		{"maintenance ends", nil, (*site).filteredAlert, (*site).toggleMaintenance, "open"},
 		{"the object joins the group", []string{databases}, func(s *site) *alert { return s.raise(onApp2) },
 			func(s *site, _ *alert) { s.toggleMember(databases, app2) }, "open"},
 		{"it closes after the object has left", []string{backends}, func(s *site) *alert { return s.raise(onApp2) },

@@ -86,7 +86,7 @@ func TestWithNoGroupLeftADestinationHasAnOutageAndCatchesUp(t *testing.T) {
 
 func TestTheEndOfMaintenanceShowsAChatNoCloseThatItHasHidden(t *testing.T) {
 	plainStory(t, 1, slack, []string{databases}, func(s *site, to destination) {
-		a := s.heldBack()
+		a := s.filteredAlert()
 		s.pass(moment)
 		s.do(setState(scomtest.Closed), a)
 		s.pass(5 * time.Minute)

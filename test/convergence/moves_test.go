@@ -155,7 +155,7 @@ func TestANewReceiverGetsTheOpenAlertsAndTheirClosesThroughAnOutageAndACrash(t *
 			keys = *kind.vendor
 		}
 		keyedStory(t, 1, kind, keys, func(s *site, to destination) {
-			stays, excluded, ends, never := s.delivered(), s.delivered(), s.delivered(), s.heldBack()
+			stays, excluded, ends, never := s.delivered(), s.delivered(), s.delivered(), s.filteredAlert()
 			s.do((*site).enterMaintenance, excluded)
 			s.pass(5 * time.Minute)
 

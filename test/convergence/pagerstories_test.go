@@ -342,7 +342,7 @@ func TestAnOlderAlertIsSentOnlyWhenItIsNews(t *testing.T) {
 	for _, kind := range []*dialect{pagerDuty, slack} {
 		var edited, repeated, worse, reopened, maintained, widened *alert
 		peopleStory{kind: kind, later: true, before: func(s *site) {
-			edited, repeated, reopened, maintained = s.raise(selectedByAll), s.raise(selectedByAll), s.raise(selectedByAll), s.heldBack()
+			edited, repeated, reopened, maintained = s.raise(selectedByAll), s.raise(selectedByAll), s.raise(selectedByAll), s.filteredAlert()
 			worse, widened = s.raise(aWarning), s.raise(aWarning)
 		}}.run(t, func(s *site, to destination) {
 			s.do(assign, s.alerts...)
@@ -412,7 +412,7 @@ func TestOnlyAPagerInTheFirstSettingsGetsEarlierCloses(t *testing.T) {
 func TestOnlyAChatGetsNoPrecautionaryClose(t *testing.T) {
 	for kind, want := range map[*dialect]string{pagerDuty: "close", slack: ""} {
 		peopleStory{kind: kind}.run(t, func(s *site, to destination) {
-			a := s.heldBack()
+			a := s.filteredAlert()
 			s.pass(2 * time.Minute)
 			s.crashLeader()
 			s.do(setState(scomtest.Closed), a)

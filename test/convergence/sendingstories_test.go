@@ -105,7 +105,7 @@ func TestAfterALossOfDataThePageSaysHowToSendWhatWasSkipped(t *testing.T) {
 		}
 		s.kill(s.nodes[0])
 		missed := []*alert{s.delivered(), s.delivered()}
-		s.heldBack()
+		s.filteredAlert()
 		s.startAfter(moment, s.nodes[0], emptyData)
 		s.dataLost = time.Now().Add(moment)
 		s.emptied = s.dataLost

@@ -68,7 +68,7 @@ func (s *site) delivered() *alert {
 	return a
 }
 
-func (s *site) heldBack() *alert {
+func (s *site) filteredAlert() *alert {
 	row := selectedByAll
 	row.InMaintenance = true
 	return s.raise(row)
@@ -87,7 +87,7 @@ func (s *site) parked() *alert {
 
 func TestARewindKeepsAlertsThatTheFilterNowExcludes(t *testing.T) {
 	story(t, []*dialect{lam}, func(s *site, to []destination) {
-		open, closed, held := s.delivered(), s.delivered(), s.heldBack()
+		open, closed, filtered := s.delivered(), s.delivered(), s.filteredAlert()
 		s.do((*site).fade, open, closed)
 		s.do(setState(scomtest.Closed), closed)
 		s.pass(4 * time.Minute)
@@ -96,10 +96,10 @@ func TestARewindKeepsAlertsThatTheFilterNowExcludes(t *testing.T) {
 		_, err := s.nodes[0].api.Rewind(s.t.Context(), v1.RewindOrder{To: time.Now().Add(-6 * time.Hour)})
 		s.must(err)
 		s.pass(moment)
-		s.do(setState(scomtest.Closed), open, held)
+		s.do(setState(scomtest.Closed), open, filtered)
 		s.expect(to[0], open, "open open open close")
 		s.expect(to[0], closed, "open open close close")
-		s.expect(to[0], held, "")
+		s.expect(to[0], filtered, "")
 	})
 }
 
@@ -120,7 +120,7 @@ func TestARollbackUndoesRenames(t *testing.T) {
 
 func TestSendSaysThatItsRequestFollowsARename(t *testing.T) {
 	plainStory(t, 1, pager, nil, func(s *site, to destination) {
-		a := s.heldBack()
+		a := s.filteredAlert()
 		s.setFault(to, down)
 		s.commands.Go(func() {
 			sent, err := s.nodes[0].api.Send(s.t.Context(), v1.SendOrder{Alert: a.id, Destination: to.name})
@@ -166,22 +166,22 @@ func TestAfterALossOfDataClosesPassTheFilter(t *testing.T) {
 				story(t, []*dialect{lam, tickets}, func(s *site, to []destination) {
 					s.stepClock(behind)
 					s.backUp(nil)
-					early, late, held := s.delivered(), s.delivered(), s.heldBack()
+					early, late, filtered := s.delivered(), s.delivered(), s.filteredAlert()
 					s.do((*site).fade, early, late)
 					s.kill(s.nodes[0])
 					s.do(setState(scomtest.Closed), early)
 					s.startAfter(0, s.nodes[0], with)
 					s.pass(moment)
-					heldSince := s.heldBack()
-					s.do(setState(scomtest.Closed), late, held, heldSince)
-					s.do(setState(0), held)
+					filteredSince := s.filteredAlert()
+					s.do(setState(scomtest.Closed), late, filtered, filteredSince)
+					s.do(setState(0), filtered)
 					for _, d := range to {
 						s.expect(d, early, "open open close")
 						s.expect(d, late, "open open close")
-						s.expect(d, heldSince, "")
+						s.expect(d, filteredSince, "")
 					}
-					s.expect(to[0], held, "close")
-					s.expect(to[1], held, "")
+					s.expect(to[0], filtered, "close")
+					s.expect(to[1], filtered, "")
 					s.expectParked(0)
 				})
 			})

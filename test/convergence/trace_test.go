@@ -82,10 +82,10 @@ func (s *site) destinationOf(pipeline string) (destination, bool) {
 // checkTrace would be content with a trace that always says "unconfirmed".
 func TestTraceIsDefiniteWithoutFaults(t *testing.T) {
 	story(t, []*dialect{lam, pager}, func(s *site, to []destination) {
-		held, sent := s.heldBack(), s.delivered()
-		for _, a := range []*alert{held, sent} {
+		filtered, sent := s.filteredAlert(), s.delivered()
+		for _, a := range []*alert{filtered, sent} {
 			want := v1.DeliveryConfirmed
-			if a == held {
+			if a == filtered {
 				want = v1.DeliveryNone
 			}
 			trace, err := s.nodes[0].api.Trace(s.t.Context(), v1.TraceQuery{Text: a.id})

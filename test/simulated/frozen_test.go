@@ -25,7 +25,7 @@ var keepNode = flag.String("keep-node", "", "write testdata/nodes/`VERSION`.zip,
 // The alerts in a frozen data folder.
 const (
 	frozenDelivered = "f0000000-0000-4000-8000-000000000001"
-	frozenHeld      = "f0000000-0000-4000-8000-000000000002" // by the Filter
+	frozenFiltered  = "f0000000-0000-4000-8000-000000000002" // by the Filter
 	frozenOrdered   = "f0000000-0000-4000-8000-000000000003" // held, and its send order waits
 	frozenParked    = "f0000000-0000-4000-8000-000000000004"
 	frozenClosed    = "f0000000-0000-4000-8000-000000000005" // its close request is done
@@ -124,7 +124,7 @@ func (w *world) playFrozenPast(withNode bool) {
 	w.lams[0].SetFaults(refusing)
 	until(1)
 	raise(frozenDelivered, "Größe", 1)
-	raise(frozenHeld, "held", 0)
+	raise(frozenFiltered, "held", 0)
 	raise(frozenOrdered, "ordered", 0)
 	raise(frozenParked, "poison", 1)
 	raise(frozenClosed, "closed", 1)
@@ -201,7 +201,7 @@ func (w *world) checkFrozenRecord() {
 		minute         int // in which it has a step
 	}{
 		{frozenDelivered, "Größe", v1.TracedDelivered, 1},
-		{frozenHeld, "held", v1.TracedHeld, 1},
+		{frozenFiltered, "held", v1.TracedHeld, 1},
 		{frozenParked, "poison", v1.TracedParked, 1},
 		{frozenLate, "late", v1.TracedLate, 20},
 		{frozenClosed, "closed", echo, 24},
@@ -249,7 +249,7 @@ func (w *world) checkFrozenWorkIsFinished() {
 	w.await("the undelivered alert arrives", 5*time.Minute, func() bool { return received(frozenUnsent) })
 	w.await("the close request is carried out", 5*time.Minute, func() bool { return w.closedIn([]string{frozenClosing}) == 1 })
 	w.pass(5 * time.Minute) // with a reconcile
-	for _, id := range []string{frozenDelivered, frozenLate, frozenHeld} {
+	for _, id := range []string{frozenDelivered, frozenLate, frozenFiltered} {
 		if received(id) {
 			w.t.Errorf("%s was sent, although it was delivered or held back before", id)
 		}

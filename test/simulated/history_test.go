@@ -64,12 +64,12 @@ func TestEveryNodeKnowsHowTheNightWent(t *testing.T) {
 			if first, last := h.Spans[0], h.Spans[len(h.Spans)-1]; len(first.Leaders) != 1 || first.Leaders[0] != lost || len(last.Leaders) != 1 || last.Leaders[0] != w.leader() {
 				t.Errorf("%s: %+v led first, and %+v at the end", node, first, last)
 			}
-			delivered, held := 0, 0
+			delivered, filtered := 0, 0
 			for _, s := range h.Slots {
-				delivered, held = delivered+s.Delivered, held+s.HeldBack
+				delivered, filtered = delivered+s.Delivered, filtered+s.HeldBack
 			}
-			if delivered != 5+4+3 || held != 1 {
-				t.Errorf("%s: %d delivered and %d held back, want 12 and 1", node, delivered, held)
+			if delivered != 5+4+3 || filtered != 1 {
+				t.Errorf("%s: %d delivered and %d filtered out, want 12 and 1", node, delivered, filtered)
 			}
 			if c := h.Hour; c.Known && c.Read != c.Delivered+c.HeldBack+c.NothingNew+c.Parked+c.Waiting {
 				t.Errorf("%s: the last hour does not add up: %+v", node, c)
@@ -87,7 +87,7 @@ func TestEveryNodeKnowsHowTheNightWent(t *testing.T) {
 	})
 }
 
-// What is held back for days is one count, and the last hour adds up.
+// What is filtered out for days is one count, and the last hour adds up.
 func TestTheLastHourAddsUp(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{settings: `"SendRepeatCounts": false,` + noLow}, func(w *world) {
@@ -104,19 +104,19 @@ func TestTheLastHourAddsUp(t *testing.T) {
 		}
 		w.pass(rig.ScaledSize(5 * time.Hour))
 		h := w.past("primary")
-		held := 0
+		filtered := 0
 		for _, s := range h.Slots {
-			held += s.HeldBack
+			filtered += s.HeldBack
 		}
 		// The first second may have been sampled between the election and the start of the term.
 		h.Faults = slices.DeleteFunc(h.Faults, func(f v1.HistoryFault) bool { return f.From.Equal(h.Since) && f.Seconds == 1 })
-		if held != 1 || h.Hour.Read != 0 || len(h.Faults) != 0 {
-			t.Errorf("after some reconciles it was held back %d times; %+v, %+v", held, h.Hour, h.Faults)
+		if filtered != 1 || h.Hour.Read != 0 || len(h.Faults) != 0 {
+			t.Errorf("after some reconciles it was filtered out %d times; %+v, %+v", filtered, h.Hour, h.Faults)
 		}
 	})
 }
 
-// Without a record the history counts the same: what is held back once, also by the next leader.
+// Without a record the history counts the same: what is filtered out once, also by the next leader.
 func TestTheHistoryCountsWithoutARecord(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, settings: `"ReconcileMinutes": 2,` + noLow, node: `"RecordDays": 0,`}, func(w *world) {
@@ -130,12 +130,12 @@ func TestTheHistoryCountsWithoutARecord(t *testing.T) {
 		w.pass(time.Second) // a leader counts only changes that are later than the start of its term
 		w.group.Raise(low)
 		w.pass(5 * time.Minute)
-		delivered, held := 0, 0
+		delivered, filtered := 0, 0
 		for _, s := range w.past(w.leader()).Slots {
-			delivered, held = delivered+s.Delivered, held+s.HeldBack
+			delivered, filtered = delivered+s.Delivered, filtered+s.HeldBack
 		}
-		if delivered != 5 || held != 2 {
-			t.Errorf("%d delivered and %d held back, want 5 and 2", delivered, held)
+		if delivered != 5 || filtered != 2 {
+			t.Errorf("%d delivered and %d filtered out, want 5 and 2", delivered, filtered)
 		}
 	})
 }

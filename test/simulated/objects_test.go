@@ -37,8 +37,8 @@ func TestAlertsAreToldApartAndFoundByTheirObjects(t *testing.T) {
 		low.Priority = 0
 		ids := []string{w.group.Raise(offline("Sales <b>")), w.group.Raise(offline("HR")), w.group.Raise(low)}
 		w.pass(10 * time.Second)
-		if held := w.status("primary").HeldBack; len(held) != 1 || held[0].Title() != `"Database is offline" on sql07.example.net: Archive` {
-			t.Errorf("got %+v filtered out, want Archive", held)
+		if filtered := w.status("primary").HeldBack; len(filtered) != 1 || filtered[0].Title() != `"Database is offline" on sql07.example.net: Archive` {
+			t.Errorf("got %+v filtered out, want Archive", filtered)
 		}
 		w.group.SetState(ids[1], 255, onCall)
 		w.group.SetState(ids[2], 255, onCall)

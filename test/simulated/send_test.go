@@ -32,7 +32,7 @@ func (w *world) lowly(host string) string {
 const noLow = `"Filter": "priority != 'Low'",` + quick
 
 // What the Filter holds back is sent by order through any node, and from then on Moogsoft is told of it.
-func TestAnAlertThatWasHeldBackIsSentByOrder(t *testing.T) {
+func TestAnAlertThatWasFilteredOutIsSentByOrder(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, settings: noLow}, func(w *world) {
 		w.formed()

@@ -10,7 +10,7 @@ import (
 	"scomconnector/publisher/normalise"
 )
 
-func TestTheNewestAlertsHeldBackAreNamed(t *testing.T) {
+func TestTheNewestFilteredAlertsAreNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		full, err := normalise.Compile(normalise.Config{Filter: "severity != 'Warning'"})
 		if err != nil {

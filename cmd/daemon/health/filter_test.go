@@ -53,10 +53,10 @@ func TestWhatAFilterHoldsBackIsCountedOverTerms(t *testing.T) {
 	var f filterTotals
 	begin := time.Now()
 	for i, c := range []struct {
-		text         string
-		run          time.Duration
-		passed, held int
-		want         v1.Filtered
+		text             string
+		run              time.Duration
+		passed, filtered int
+		want             v1.Filtered
 	}{
 		{"a", 0, 3, 10, v1.Filtered{Since: begin, Passed: 3, Held: 10}},
 		{"a", 0, 4, 12, v1.Filtered{Since: begin, Passed: 4, Held: 12}},
@@ -64,7 +64,7 @@ func TestWhatAFilterHoldsBackIsCountedOverTerms(t *testing.T) {
 		{"a", time.Hour, 5, 13, v1.Filtered{Since: begin, Passed: 9, Held: 13}},
 		{"b", 2 * time.Hour, 0, 1, v1.Filtered{Since: begin.Add(2 * time.Hour), Held: 1}},
 	} {
-		if got := f.update(c.text, pipeline.FilterCounts{Since: begin.Add(c.run), Passed: c.passed, Filtered: c.held}); got != c.want {
+		if got := f.update(c.text, pipeline.FilterCounts{Since: begin.Add(c.run), Passed: c.passed, Filtered: c.filtered}); got != c.want {
 			t.Errorf("step %d: got %+v, want %+v", i, got, c.want)
 		}
 	}
@@ -91,14 +91,14 @@ func TestAnAccountThatSeesNothingIsTold(t *testing.T) {
 	}
 }
 
-func TestTheLogSaysHowManyAlertsAreHeldBack(t *testing.T) {
+func TestTheLogSaysHowManyAlertsAreFilteredOut(t *testing.T) {
 	var out bytes.Buffer
 	log := hclog.New(&hclog.LoggerOptions{Output: &out, DisableTime: true})
 	begin := time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC)
 	var l filterLogger
 	for minute := range 6 * 60 {
-		held := min(minute*3, 300)
-		l.observe(begin.Add(time.Duration(minute)*time.Minute), log, []v1.Pipeline{{}, {Filter: v1.Filtered{Since: begin, Held: held, Passed: 7}}})
+		filtered := min(minute*3, 300)
+		l.observe(begin.Add(time.Duration(minute)*time.Minute), log, []v1.Pipeline{{}, {Filter: v1.Filtered{Since: begin, Held: filtered, Passed: 7}}})
 	}
 	if got := out.String(); strings.Count(got, "\n") != 3 ||
 		!strings.HasPrefix(got, "[INFO]  alerts were filtered out: held=3 passed=7 since=2026-01-02T03:00:00Z\n") || !strings.Contains(got, "held=300 ") {

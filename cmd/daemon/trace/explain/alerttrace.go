@@ -223,8 +223,8 @@ func (s *alertTrace) findKeyEntries() {
 			s.sendRequest = e
 			continue
 		}
-		heldBack := e.Outcome == alert.OutcomeFiltered || isMuted(e)
-		if !heldBack {
+		filteredOrMuted := e.Outcome == alert.OutcomeFiltered || isMuted(e)
+		if !filteredOrMuted {
 			s.sendRequest = nil
 		}
 
@@ -233,9 +233,9 @@ func (s *alertTrace) findKeyEntries() {
 			s.newestReceipt = e
 		}
 
-		// After a rewind, a changed Filter or a mute may hold back a version that the destination has.
+		// After a rewind, a changed Filter or a mute may exclude a version that the destination has.
 		newer := isAtLeastAsNew(e, s.lastDecision)
-		arrivedAnyway := heldBack && s.hasReceipt(e.Version)
+		arrivedAnyway := filteredOrMuted && s.hasReceipt(e.Version)
 		if newer && !arrivedAnyway {
 			s.lastDecision = e
 		}

@@ -97,17 +97,17 @@ func TestANodeThatIsCutOffMayHaveSentAnOlderAlert(t *testing.T) {
 
 func TestAFilteredAlertThatHasClosedInAGapMayHaveHadAPrecautionaryClose(t *testing.T) {
 	now := time.Now()
-	held := receipt(now.Add(-time.Hour))
-	held.Outcome, held.At = alert.OutcomeFiltered, alert.MillisOf(now.Add(-10*time.Minute))
-	closed := alert.Version{ID: held.ID, LastModified: held.At.Add(time.Minute), State: alert.StateClosed}
+	filtered := receipt(now.Add(-time.Hour))
+	filtered.Outcome, filtered.At = alert.OutcomeFiltered, alert.MillisOf(now.Add(-10*time.Minute))
+	closed := alert.Version{ID: filtered.ID, LastModified: filtered.At.Add(time.Minute), State: alert.StateClosed}
 	var noAnswer alert.Version
-	for inSCOM, want := range map[alert.Version]string{held.Version: v1.DeliveryNone, closed: v1.DeliveryUnconfirmed, noAnswer: v1.DeliveryUnconfirmed} {
+	for inSCOM, want := range map[alert.Version]string{filtered.Version: v1.DeliveryNone, closed: v1.DeliveryUnconfirmed, noAnswer: v1.DeliveryUnconfirmed} {
 		k := oneLAM()
-		k.Destinations[0].AddedAt, k.Gaps = held.At, []Gap{{Node: "a", Until: now}}
+		k.Destinations[0].AddedAt, k.Gaps = filtered.At, []Gap{{Node: "a", Until: now}}
 		k.Lookup = func(alert.ID) LookupResult {
 			return LookupResult{Responded: inSCOM != noAnswer, Found: inSCOM != noAnswer, Version: inSCOM}
 		}
-		if a := answerFor(t, k, v1.TraceQuery{Text: held.ID.String()}, recordOf(t, held)).Alerts[0]; a.Delivery != want {
+		if a := answerFor(t, k, v1.TraceQuery{Text: filtered.ID.String()}, recordOf(t, filtered)).Alerts[0]; a.Delivery != want {
 			t.Errorf("state %d in SCOM: got %s, %q; want %s", inSCOM.State, a.Delivery, a.Answer, want)
 		}
 	}
@@ -149,15 +149,15 @@ func TestAResolveOfAnAlertFromBeforeThePagerIsNotBlamedOnAnOutage(t *testing.T) 
 
 func TestASearchAsksAFailingSCOMOnceAndSaysSo(t *testing.T) {
 	now := time.Now()
-	held := receipt(now.Add(-time.Hour))
-	held.Outcome, held.At = alert.OutcomeFiltered, alert.MillisOf(now.Add(-10*time.Minute))
+	filtered := receipt(now.Add(-time.Hour))
+	filtered.Outcome, filtered.At = alert.OutcomeFiltered, alert.MillisOf(now.Add(-10*time.Minute))
 	k, queries := oneLAM(), 0
-	k.Destinations[0].AddedAt, k.Gaps = held.At, []Gap{{Node: "a", Until: now}}
+	k.Destinations[0].AddedAt, k.Gaps = filtered.At, []Gap{{Node: "a", Until: now}}
 	k.Lookup = func(alert.ID) LookupResult {
 		queries++
 		return LookupResult{FailureReason: "it hangs"}
 	}
-	if a := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, recordOf(t, held)).Alerts[0]; queries != 1 || !strings.Contains(a.Why, "it hangs") {
+	if a := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, recordOf(t, filtered)).Alerts[0]; queries != 1 || !strings.Contains(a.Why, "it hangs") {
 		t.Errorf("got %d queries and %q; want one, and its failure", queries, a.Why)
 	}
 }

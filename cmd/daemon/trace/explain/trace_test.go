@@ -133,25 +133,25 @@ func TestALineSaysOnlyWhatIsRecorded(t *testing.T) {
 		change(&e)
 		return e
 	}
-	held := but(func(e *record.Entry) { e.Outcome = alert.OutcomeFiltered })
+	filtered := but(func(e *record.Entry) { e.Outcome = alert.OutcomeFiltered })
 	for name, c := range map[string]struct {
 		entries                []record.Entry
 		delivery, says, denies string
 	}{
-		"sent twice":           {[]record.Entry{sent, sent}, v1.DeliveryConfirmed, "accepted again", "leader"},
-		"held without a cause": {[]record.Entry{held}, v1.DeliveryNone, "not recorded", "Filter"},
-		"held after a rewind":  {[]record.Entry{sent, held}, v1.DeliveryConfirmed, "accepted it at", "filtered"},
+		"sent twice":               {[]record.Entry{sent, sent}, v1.DeliveryConfirmed, "accepted again", "leader"},
+		"filtered without a cause": {[]record.Entry{filtered}, v1.DeliveryNone, "not recorded", "Filter"},
+		"filtered after a rewind":  {[]record.Entry{sent, filtered}, v1.DeliveryConfirmed, "accepted it at", "filtered"},
 		"only an echo": {
 			[]record.Entry{but(func(e *record.Entry) { e.Outcome = alert.OutcomeEcho })}, v1.DeliveryNone, "was not sent", "accepted it at",
 		},
 		"404 to a precaution": {
-			[]record.Entry{held, but(func(e *record.Entry) { e.State, e.Status = alert.StateClosed, 404 })}, v1.DeliveryNone, "did not have", "accepted",
+			[]record.Entry{filtered, but(func(e *record.Entry) { e.State, e.Status = alert.StateClosed, 404 })}, v1.DeliveryNone, "did not have", "accepted",
 		},
 		"only the close": {
-			[]record.Entry{held, but(func(e *record.Entry) { e.State = alert.StateClosed })}, v1.DeliveryConfirmed, "accepted its close", "accepted it at",
+			[]record.Entry{filtered, but(func(e *record.Entry) { e.State = alert.StateClosed })}, v1.DeliveryConfirmed, "accepted its close", "accepted it at",
 		},
 		"sent under an unknown name": {
-			[]record.Entry{held, but(func(e *record.Entry) { e.Pipeline = "alerts/old" })}, v1.DeliveryUnconfirmed, "destination old", "was not sent",
+			[]record.Entry{filtered, but(func(e *record.Entry) { e.Pipeline = "alerts/old" })}, v1.DeliveryUnconfirmed, "destination old", "was not sent",
 		},
 		"a request of an older release": {
 			[]record.Entry{sent, but(func(e *record.Entry) { e.Pipeline, e.Outcome = "", alert.OutcomeClosed })}, v1.DeliveryConfirmed, "not recorded", "close",
@@ -234,9 +234,9 @@ func TestRecordedTextIsQuotedUnchanged(t *testing.T) {
 
 func TestAGapCastsDoubtOnlyWhereTheAlertMayHaveBeenSent(t *testing.T) {
 	now := time.Now()
-	held := receipt(now.Add(-time.Hour))
-	held.Outcome, held.At = alert.OutcomeFiltered, alert.MillisOf(now.Add(-10*time.Minute))
-	r := recordOf(t, held)
+	filtered := receipt(now.Add(-time.Hour))
+	filtered.Outcome, filtered.At = alert.OutcomeFiltered, alert.MillisOf(now.Add(-10*time.Minute))
+	r := recordOf(t, filtered)
 	for name, c := range map[string]struct {
 		change func(*Inputs)
 		want   string
@@ -247,12 +247,14 @@ func TestAGapCastsDoubtOnlyWhereTheAlertMayHaveBeenSent(t *testing.T) {
 		"restored from a backup":        {func(k *Inputs) { k.Destinations[0].Restored = true }, v1.DeliveryUnconfirmed},
 		"recorded before it was added":  {func(k *Inputs) { k.Destinations[0].AddedAt = alert.MillisOf(now) }, v1.DeliveryUnconfirmed},
 		"in the cluster state": {func(k *Inputs) {
-			k.Entry = func(string, alert.ID) ledger.Entry { return sentIf(held.Version, true) }
+			k.Entry = func(string, alert.ID) ledger.Entry { return sentIf(filtered.Version, true) }
 		}, v1.DeliveryUnconfirmed},
 	} {
 		k := oneLAM()
-		k.Destinations[0].AddedAt, k.Gaps = held.At, []Gap{{Node: "a", Until: now}}
-		k.Lookup = func(alert.ID) LookupResult { return LookupResult{Responded: true, Found: true, Version: held.Version} }
+		k.Destinations[0].AddedAt, k.Gaps = filtered.At, []Gap{{Node: "a", Until: now}}
+		k.Lookup = func(alert.ID) LookupResult {
+			return LookupResult{Responded: true, Found: true, Version: filtered.Version}
+		}
 		c.change(&k)
 		if a := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, r).Alerts[0]; a.Delivery != c.want || !strings.Contains(a.Answer, "excluded by") {
 			t.Errorf("%s: got %s, %q; want %s, and the cause first", name, a.Delivery, a.Answer, c.want)
