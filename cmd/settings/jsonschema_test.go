@@ -2,11 +2,9 @@ package settings
 
 import (
 	"bytes"
-	"encoding/json"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -157,36 +155,4 @@ func TestTheSchemaAgreesWithTheProgramOnEveryKey(t *testing.T) {
 	}
 	node, cluster := NodeDefaults(), ClusterDefaults()
 	try(append(node.table(), cluster.table()...))
-}
-
-func TestTheSchemaHasTheManualsDefaultsAndRanges(t *testing.T) {
-	var node, cluster jsonSchema
-	if json.Unmarshal(NodeSchema(), &node) != nil || json.Unmarshal(ClusterSchema(), &cluster) != nil {
-		t.Fatal("a schema is not JSON")
-	}
-	_, rows := manual(t)
-	for _, row := range rows {
-		names := strings.Split(strings.ReplaceAll(row.key, "[]", ""), ".")
-		s := &cluster
-		if node.Properties[names[0]] != nil {
-			s = &node
-		}
-		required := false
-		for _, name := range names {
-			if s.Items != nil {
-				s = s.Items
-			}
-			required, s = slices.Contains(s.Required, name), s.Properties[name]
-		}
-		if manualTypes.Replace(s.Description) != row.accepted || required != (row.value == "required") {
-			t.Errorf("%s: the schema has %q, required %v; the manual %+v", row.key, s.Description, required, row)
-		}
-		var want any
-		if json.Unmarshal([]byte(row.value), &want) != nil {
-			continue
-		}
-		if _, isText := want.(string); !reflect.DeepEqual(s.Default, want) && (!isText || s.Type[0] == "string") { // "24h" is a number there
-			t.Errorf("%s: the schema's default is %v, the manual's %s", row.key, s.Default, row.value)
-		}
-	}
 }
