@@ -20,7 +20,6 @@ var (
 		"name each server; a mute without a host, with * or of alarms needs the operator token")
 )
 
-// muteTokenPolicy says whether a write accepts the mute token.
 type muteTokenPolicy bool
 
 const (
@@ -65,7 +64,6 @@ func checkMuteScope(ctx context.Context, selection v1.MuteSelection) error {
 	return nil
 }
 
-// hasMuteToken reports whether a read request carries the mute token.
 func (s *server) hasMuteToken(r *http.Request) bool {
 	return s.checkToken(r, "mute", s.muteToken, bearerOrBasicToken(r))
 }

@@ -18,7 +18,6 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// actionPage serves an action's plan and form.
 func (s *server) actionPage(w http.ResponseWriter, r *http.Request) {
 	action, ok := pageActions[mux.Vars(r)["act"]]
 	if !ok {

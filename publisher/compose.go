@@ -27,7 +27,6 @@ type Composer interface {
 // forever.
 type composeProgress map[alert.Version]int
 
-// dropOtherProgress forgets the progress of the events that are not in this batch.
 func (a *attempt) dropOtherProgress() {
 	for _, ep := range a.dest.endpoints {
 		maps.DeleteFunc(ep.progress, func(v alert.Version, _ int) bool {

@@ -35,7 +35,6 @@ const (
 	timeShift     = 14
 )
 
-// at returns the entry with index i.
 func (s entrySlice) at(i int) (e ledger.Entry) {
 	d := s.entries[i]
 	if d.packed != 0 {

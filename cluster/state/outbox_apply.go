@@ -56,7 +56,6 @@ func (o *outbox) newestFor(id alert.ID) *pendingRequest {
 	return nil
 }
 
-// hasSameEffect reports whether p and q request the same change.
 func (q *CloseRequest) hasSameEffect(p *CloseRequest) bool {
 	sameState := q.KeepState || q.State == p.State
 	return q.KeepState == p.KeepState && sameState && q.Comment == p.Comment && slices.Equal(q.Fields, p.Fields)

@@ -93,7 +93,6 @@ func (in *recordReader) decodeRecord(kind byte, code func(*codec)) error {
 	return r.finish()
 }
 
-// readRecords reads n records of one kind.
 func readRecords[T any](in *recordReader, kind byte, n int, code func(*codec, *T)) (list []T, err error) {
 	for range n {
 		var x T

@@ -67,7 +67,6 @@ func (n *node) propose(ctx context.Context, op state.Op) {
 	}
 }
 
-// logSettingsInUse logs the version and the warnings of the settings.
 func (n *node) logSettingsInUse(config state.ConfigVersion) {
 	if cfg, err := n.settings.AtVersion(config.Version); err == nil { // the status reports unreadable settings
 		n.logSettingsWarnings(cfg.Warnings)

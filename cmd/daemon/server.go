@@ -70,7 +70,6 @@ func (n *node) newHTTPServer(handler http.Handler) (*http.Server, error) {
 	return server, nil
 }
 
-// listen returns given, or else listens on address.
 func listen(ctx context.Context, given net.Listener, address string) (net.Listener, error) {
 	if given != nil {
 		return given, nil

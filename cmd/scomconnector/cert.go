@@ -152,7 +152,6 @@ func outFlag(flags *pflag.FlagSet) *string {
 	return flags.String("out", "", "`DIR` the folder for the new files; existing files are not overwritten")
 }
 
-// certHint adds a remedy to common errors.
 func certHint(err error) error {
 	accessHint := "run it as an account that may read and write there"
 	if runtime.GOOS == "windows" { // Windows also reports an open file as fs.ErrPermission

@@ -94,7 +94,6 @@ func withDefaultSubcommand(cmd *cobra.Command, name string) *cobra.Command {
 	return cmd
 }
 
-// applyConventions sets what all commands have in common.
 func applyConventions(cmd *cobra.Command) {
 	cmd.Args = checkArgs
 	cmd.SuggestionsMinimumDistance = 2
@@ -150,7 +149,6 @@ func checkArgs(cmd *cobra.Command, args []string) error {
 	return usageError{fmt.Errorf("unexpected argument %q", clip(args[maxArgs], 60))}
 }
 
-// unknownSubcommand returns the error for a word that is none of cmd's subcommands.
 func unknownSubcommand(cmd *cobra.Command, word string) error {
 	suggestions := cmd.SuggestionsFor(word)
 	for _, sub := range cmd.Commands() { // the word may be a subcommand that lacks its command

@@ -17,7 +17,6 @@ import (
 	"scomconnector/poller/kit/logging"
 )
 
-// addCompletionCommand adds cobra's command "completion".
 func addCompletionCommand(root *cobra.Command) {
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	root.SetCompletionCommandGroupID(setUpGroup)

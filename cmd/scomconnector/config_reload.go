@@ -133,7 +133,6 @@ func warnIfRestartNeeded(t terminal, local *settings.Node) {
 	}
 }
 
-// reloadOnSignal reloads the settings at each signal, until ctx is done.
 func reloadOnSignal(ctx context.Context, signals <-chan os.Signal, local *settings.Node, log hclog.Logger) {
 	for {
 		select {

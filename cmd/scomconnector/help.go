@@ -126,7 +126,6 @@ exit code: 0 success, 1 failure (also invalid settings), 2 wrong flags
 `)
 }
 
-// printHelpSection prints nothing if the section has no lines.
 func printHelpSection(w io.Writer, title, lines string) {
 	if lines != "" {
 		fmt.Fprintf(w, "\n%s\n%s\n", title, strings.TrimSuffix(lines, "\n"))

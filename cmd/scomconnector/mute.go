@@ -242,7 +242,7 @@ func printMutePreview(w io.Writer, preview v1.MutePreview, now time.Time) {
 		}
 		printRow(table, state, a.Severity, human.Ago(now, a.Modified), a.Title())
 	}
-	_ = table.Flush() // if the terminal fails, the prompt that follows fails too
+	_ = table.Flush() // write errors are ignored, as for the other lines
 	if more := preview.Open + preview.Closed - len(preview.Alerts); more > 0 {
 		fmt.Fprintf(w, "and %s more\n", human.Number(more))
 	}

@@ -33,7 +33,6 @@ func newMuteExtendCommand() *cobra.Command {
 	return changeCommand(cmd, typed.extendMute)
 }
 
-// extendFlags holds the flags of mute extend, not yet parsed.
 type extendFlags struct {
 	length, until singleValueFlag // --for and --until
 }

@@ -220,7 +220,6 @@ func tlsHint(err error) string {
 	return ""
 }
 
-// isNotFound reports whether err is an HTTP 404 from the node.
 func isNotFound(err error) bool {
 	apiErr, is := errors.AsType[*client.Error](err)
 	return is && apiErr.Code == http.StatusNotFound

@@ -69,7 +69,6 @@ func findUpgradeEffects(ctx context.Context, n *nodeClient, status v1.Status) ([
 	return effects, nil
 }
 
-// firstBlockingEffect returns the text of the first effect that blocks the upgrade, or "".
 func firstBlockingEffect(effects []upgradeEffect) string {
 	for _, effect := range effects {
 		if effect.Blocks {

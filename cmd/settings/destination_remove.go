@@ -44,7 +44,6 @@ func RemoveDestination(text []byte, name string) ([]byte, error) {
 // nameIn returns the text of an entry's key, or "" if the key has none.
 func nameIn(entry *hujson.Value, key string) string { return textOf(objectMembers(entry)[key]) }
 
-// textOf returns a value's text, or "" if the value is no text.
 func textOf(value *hujson.Value) string {
 	if kindOf(value) != '"' {
 		return ""

@@ -32,7 +32,6 @@ func hostListKey(name string, target *hostname.List) key {
 	return k
 }
 
-// checkHosts calls checkHost for each entry of a list.
 func checkHosts(r *reader, path string, hosts []string) {
 	for i, host := range hosts {
 		checkHost(r, fmt.Sprintf("%s[%d]", path, i), host)

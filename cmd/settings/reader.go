@@ -41,7 +41,6 @@ type key struct {
 	specialValue *float64
 }
 
-// takesList reports whether the key's value is a list of any kind.
 func (k key) takesList() bool { return k.schema().Items != nil }
 
 // asRequired marks a key that has no default.

@@ -71,7 +71,6 @@ func (e *DestinationEntry) getsSummaries() bool {
 	return cycle.IsPager() || cycle.IsChat()
 }
 
-// summariseAfter returns the value of SummariseAfter that applies to the entry.
 func (e *DestinationEntry) summariseAfter() int {
 	switch {
 	case !e.getsSummaries():

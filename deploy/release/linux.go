@@ -165,7 +165,6 @@ func (b *build) addPackageFiles(ctx context.Context, config *nfpmConfig, kind st
 	return b.writeSBOM(ctx, bill)
 }
 
-// addManPages adds the compressed man page of each command to the package.
 func (b *build) addManPages(ctx context.Context, config *nfpmConfig) error {
 	dir, err := os.MkdirTemp(b.tempDir, "man")
 	if err != nil {

@@ -14,7 +14,6 @@ import (
 // would look like a new repeat after an upgrade. A BaselineOlder has the count's low bits instead.
 func repeatTag(a *alert.Alert) uint8 { return uint8(a.RepeatCount%255) + 1 }
 
-// knowsRepeats reports whether b holds a repeat count.
 func knowsRepeats(b ledger.Baseline) bool { return b.Kind == ledger.BaselineOlder || b.Repeats != 0 }
 
 // hasRepeatedSince reports whether the alert's rule has failed since the baseline was taken. It is

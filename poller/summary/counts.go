@@ -39,7 +39,6 @@ func checksum(values ...any) uint64 {
 	return sum.Sum64()
 }
 
-// arrival is one counted alert.
 type arrival struct {
 	key    uint64 // arrivals with the same key count once
 	at     alert.Millis

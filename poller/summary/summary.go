@@ -129,7 +129,6 @@ func (s *Summary) isOver(now alert.Millis, limit int) bool {
 	return !s.inherited && len(s.members) <= limit && !isWithin(s.changedAt, now, calm)
 }
 
-// put adds a member, or updates it.
 func (s *Summary) put(id alert.ID, m member) {
 	s.members[id] = m
 	s.Held = max(s.Held, len(s.members))

@@ -82,7 +82,6 @@ func teamsBlocks(notices []chat.Notice) (body []byte, fits bool) {
 	return body, len(body) <= maxCardBytes
 }
 
-// containerStyle shows the severity by colour.
 func containerStyle(severity string) string {
 	style := map[string]string{"": "good", "info": "accent", "warning": "warning"}[severity]
 	return cmp.Or(style, "attention")

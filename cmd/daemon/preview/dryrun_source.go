@@ -36,7 +36,7 @@ type workflowSource struct {
 	pipeline.Source
 	workflows    pipeline.Workflows
 	encoders     []*normalise.Normaliser
-	missingCount int   // alerts that were returned without their Workflow
+	missingCount int   // alerts that need a Workflow, and have none after the lookup
 	lookupErr    error // the last error from looking up workflows in SCOM
 }
 

@@ -227,7 +227,6 @@ func (run *checkRun) loadSettings() settings.Report {
 	return checked
 }
 
-// settingsPart converts the result of preflight.CheckFiles to checks.
 func (run *checkRun) settingsPart(checked settings.Report) *reportPart {
 	p := run.newPart("settings", "")
 	p.add("tested", passed("%s", checked.Subject))

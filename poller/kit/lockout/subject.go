@@ -22,7 +22,6 @@ func WithSubject(ctx context.Context, id string) context.Context {
 	return context.WithValue(ctx, subjectKey{}, id)
 }
 
-// subjectOf returns the ID that was passed to WithSubject, or "".
 func subjectOf(ctx context.Context) string {
 	id, _ := ctx.Value(subjectKey{}).(string)
 	return id

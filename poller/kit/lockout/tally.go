@@ -167,7 +167,6 @@ func (t *tally) lift() {
 	t.lifted = make(chan struct{})
 }
 
-// reset forgets the rejections at all servers.
 func (t *tally) reset() {
 	t.last = Rejection{}
 	for _, s := range t.servers {

@@ -119,7 +119,6 @@ func parseDate(text string, zone *time.Location) (_ time.Time, valid bool) {
 	return time.Time{}, false
 }
 
-// parseTimeOfDay parses a time without a date.
 func (p parser) parseTimeOfDay(text string, zone *time.Location) (_ time.Time, valid bool) {
 	if text == "24:00" {
 		text = "00:00"

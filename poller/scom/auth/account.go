@@ -57,7 +57,6 @@ func (a *Account) describe(r lockout.Rejection, until time.Time) RejectedAccount
 	return RejectedAccount{Account: a.Name, Rejection: r, Until: until, Cause: a.cause}
 }
 
-// pauseFailure returns the failure to report during p.
 func (a *Account) pauseFailure(p *lockout.PausedError) *rest.Failure {
 	return a.describe(p.Rejection, cmp.Or(p.Until, p.Rejection.NextTry())).failure()
 }

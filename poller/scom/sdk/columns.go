@@ -52,7 +52,6 @@ func selectColumns(requested, columns []string) []string {
 	return list
 }
 
-// serveAlertColumns responds with the alert columns that the installed SDK supports.
 func (g *Gateway) serveAlertColumns(w http.ResponseWriter, r *request) {
 	c, err := r.pollConn.waitForLogOn(r.Context())
 	if err != nil {

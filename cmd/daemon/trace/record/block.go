@@ -151,7 +151,6 @@ func (enc *blockEncoder) buildTextTable(entries []Entry) {
 	enc.addTexts(entries, otherColumns[:])
 }
 
-// addTexts adds the texts of the given columns to the text table.
 func (enc *blockEncoder) addTexts(entries []Entry, columns []int) {
 	var previous [len(textRow{})]string
 	for i := range entries {
