@@ -79,7 +79,7 @@ func (l *language) compile(
 ) (_ *expression, err error) {
 	options = append(options, expr.DisableBuiltin("now"), truncateFunction, expr.MaxNodes(maxExpressionNodes))
 	options = append(options, expr.Patch(visitor(renameVariable)),
-		expr.Patch(&comparisonRewriter{fieldKinds: l.fieldKinds()}))
+		expr.Patch(&comparisonRewriter{fieldKinds: l.fieldKinds}))
 	parsed.program, err = buildProgram(text, rewrites, options)
 	switch {
 	case err != nil && len(parsed.neverTrue) > 0: // neverTrue explains more than expr's type mismatch
@@ -155,7 +155,7 @@ func (l *language) inspect(text string, knownNames []string) (*expression, ast.N
 
 	uses := usage.uses()
 	warnings := backslashWarnings(text, &tree.Node, uses)
-	comparisons := &comparisonRewriter{fieldKinds: l.fieldKinds()}
+	comparisons := &comparisonRewriter{fieldKinds: l.fieldKinds}
 	ast.Walk(&tree.Node, comparisons)
 	return &expression{
 		neverTrue:         append(comparisons.neverTrue, patternMistakes(&tree.Node)...),

@@ -89,28 +89,31 @@ type eventFields struct {
 
 // language defines the fields that expressions can use for one kind of row: alerts or SCOM events.
 type language struct {
-	filterEnv, mappingEnv any          // empty environments, for type checking
-	rowType               reflect.Type // the struct of the fields that both environments have
+	filterEnv, mappingEnv any               // empty environments, for type checking
+	rowType               reflect.Type      // the struct of the fields that both environments have
+	fieldKinds            map[string]string // the reflect.Kind of each field, as text; read only
 }
 
 var (
-	alertLanguage     = language{filterEnv: &fields{}, mappingEnv: &mappingFields{}, rowType: reflect.TypeFor[fields]()}
-	scomEventLanguage = language{
-		filterEnv:  &entryFields{},
-		mappingEnv: &entryMappingFields{},
-		rowType:    reflect.TypeFor[entryFields](),
-	}
+	alertLanguage     = newLanguage(fields{}, mappingFields{})
+	scomEventLanguage = newLanguage(entryFields{}, entryMappingFields{})
 )
 
-func (l *language) fieldNames() []string { return slices.Sorted(maps.Keys(l.fieldKinds())) }
-
-// fieldKinds maps the name of each field to its reflect.Kind, as text.
-func (l *language) fieldKinds() map[string]string {
-	kinds := map[string]string{}
-	for i := range l.rowType.NumField() {
-		if f := l.rowType.Field(i); f.IsExported() {
-			kinds[f.Tag.Get("expr")] = f.Type.Kind().String()
+// newLanguage returns the language of two environments. They are structs, although expressions run with
+// pointers to them, because expr would otherwise look up each field by its name at run time.
+func newLanguage(filterEnv, mappingEnv any) language {
+	l := language{
+		filterEnv:  filterEnv,
+		mappingEnv: mappingEnv,
+		rowType:    reflect.TypeOf(filterEnv),
+		fieldKinds: map[string]string{},
+	}
+	for f := range l.rowType.Fields() {
+		if f.IsExported() {
+			l.fieldKinds[f.Tag.Get("expr")] = f.Type.Kind().String()
 		}
 	}
-	return kinds
+	return l
 }
+
+func (l *language) fieldNames() []string { return slices.Sorted(maps.Keys(l.fieldKinds)) }

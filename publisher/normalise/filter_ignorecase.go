@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/expr-lang/expr/ast"
@@ -231,12 +230,15 @@ func compareLower(operator, s, t string) bool {
 }
 
 func appendLower(dst []byte, s string) []byte {
-	for _, c := range s {
-		isASCIIUpper := 'A' <= c && c <= 'Z'
-		if isASCIIUpper || c >= utf8.RuneSelf {
-			c = unicode.ToLower(c)
+	start := len(dst)
+	dst = append(dst, s...)
+	for i, c := range dst[start:] {
+		if c >= utf8.RuneSelf {
+			return append(dst[:start], strings.ToLower(s)...)
 		}
-		dst = utf8.AppendRune(dst, c)
+		if 'A' <= c && c <= 'Z' {
+			dst[start+i] = c + 'a' - 'A'
+		}
 	}
 	return dst
 }

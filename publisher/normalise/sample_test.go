@@ -8,7 +8,7 @@ import (
 
 func TestAFilterSeesEachFieldOfASample(t *testing.T) {
 	values := map[string]string{"severity": "Warning", "priority": "High", "id": "d3144ac9-4316-45ce-94b9-f50936219e24"}
-	for field, kind := range alertLanguage.fieldKinds() {
+	for field, kind := range alertLanguage.fieldKinds {
 		if slices.Contains([]string{"closed", "lastModified", "timeAdded"}, field) {
 			continue
 		}
