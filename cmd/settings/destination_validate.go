@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+	"sync"
 
+	"scomconnector/poller/kit/lists"
 	"scomconnector/publisher"
 	"scomconnector/publisher/normalise"
 )
@@ -68,15 +70,19 @@ func (c *Cluster) checkEntries(r *reader) {
 
 // givenNonLAMKeys returns the keys that the entry sets, and that a LAM's entry cannot have.
 func (e *DestinationEntry) givenNonLAMKeys(r *reader, path string) []string {
-	var all []string
+	return lists.Filter(nonLAMKeys(), func(name string) bool { return r.isSet(path + "." + name) })
+}
+
+// nonLAMKeys lists the keys that only an entry with a Type can have.
+var nonLAMKeys = sync.OnceValue(func() (names []string) {
 	common := new(DestinationEntry).commonKeys()
 	for _, k := range destinationTable(new(DestinationEntry)) {
-		if _, isCommon := findKey(common, k.name); !isCommon && r.isSet(path+"."+k.name) {
-			all = append(all, k.name)
+		if _, isCommon := findKey(common, k.name); !isCommon {
+			names = append(names, k.name)
 		}
 	}
-	return all
-}
+	return names
+})
 
 // checkKeys rejects keys of other destination types, which would have no effect.
 func (e *DestinationEntry) checkKeys(r *reader, path string) {

@@ -104,6 +104,9 @@ func restoreSecrets(root, from *hujson.Value) {
 // in nothing else. In that case the result restores every mask, even in comments and in entries
 // that share an address.
 func applySealedSecrets(text, from []byte) ([]byte, bool) {
+	if !bytes.Contains(text, []byte("sealed:")) { // spares parsing both texts
+		return nil, false
+	}
 	oldFields := secretFields(from)
 	var sealedFields []SecretField
 	for _, p := range secretFields(text) {
