@@ -246,8 +246,7 @@ func (s *alertTrace) excludedFromTheStart() bool {
 // nothing about the other destinations either.
 func (s *alertTrace) endedUnrecorded() bool {
 	return slices.ContainsFunc(s.allEntries, func(e record.Entry) bool {
-		handled := s.Entry(e.Pipeline, s.id).Last.Exists()
-		return e.IsReceipt() && e.Version == s.latest && !handled
+		return e.IsReceipt() && e.Version == s.latest && !s.Entry(e.Pipeline, s.id).Last.Exists()
 	})
 }
 

@@ -19,6 +19,7 @@ type blockDecoder struct {
 	columns   bytes.Buffer
 
 	texts        [][]byte  // slices of textTable
+	interned     []string  // those of texts that the decoded entries use
 	selected     []int     // positions of the entries to decode
 	selectedRows []textRow // the text indexes of those entries
 }
@@ -152,7 +153,8 @@ func (d *blockDecoder) selectRows(h *blockHeader, indexes []byte, want func(i in
 // one string.
 func (d *blockDecoder) fillIDsAndTexts(entries []Entry, h *blockHeader, b []byte) {
 	ids := alertIDBytes(h, b)
-	interned := make([]string, len(d.texts))
+	d.interned = append(d.interned[:0], make([]string, len(d.texts))...)
+	interned := d.interned
 	for k, i := range d.selected {
 		e := &entries[k]
 		copy(e.ID[:], ids[i*len(e.ID):])

@@ -5,6 +5,8 @@ import (
 	"encoding/hex"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"scomconnector/poller/alert"
 )
@@ -31,15 +33,15 @@ func termsOf(words []string) []term {
 	return terms
 }
 
-// matcher matches entries with the terms of a query. It caches the result for each text, since
-// texts repeat often.
+// matcher matches entries with the terms of a query.
 type matcher struct {
 	terms     []term
-	termMasks map[string]uint64
+	lowerText []byte     // a buffer for termMask
+	masks     []textMask // by position in the current block's text table
 }
 
 func newMatcher(words []string) *matcher {
-	return &matcher{terms: termsOf(words), termMasks: map[string]uint64{}}
+	return &matcher{terms: termsOf(words)}
 }
 
 // matches reports whether each term occurs in the entry's host, name, object or ID.
@@ -47,7 +49,8 @@ func (m *matcher) matches(e *Entry) bool {
 	if len(m.terms) == 0 {
 		return true
 	}
-	return m.hasAllTerms(m.termMask(e.Host)|m.termMask(e.Name)|m.termMask(e.Object), e.ID[:])
+	mask := m.termMask([]byte(e.Host)) | m.termMask([]byte(e.Name)) | m.termMask([]byte(e.Object))
+	return m.hasAllTerms(mask, e.ID[:])
 }
 
 // hasAllTerms reports whether each term has its bit in mask, or occurs in the ID.
@@ -60,25 +63,17 @@ func (m *matcher) hasAllTerms(mask uint64, id []byte) bool {
 	return true
 }
 
-// maxCachedMasks limits a matcher's memory.
-const maxCachedMasks = 100_000
-
 // termMask returns a bit for each term that text contains.
-func (m *matcher) termMask(text string) uint64 {
-	if mask, known := m.termMasks[text]; known {
-		return mask
+func (m *matcher) termMask(text []byte) (mask uint64) {
+	m.lowerText = m.lowerText[:0]
+	for _, r := range string(text) {
+		m.lowerText = utf8.AppendRune(m.lowerText, unicode.ToLower(r))
 	}
-	if len(m.termMasks) > maxCachedMasks {
-		clear(m.termMasks)
-	}
-	mask := uint64(0)
-	lower := strings.ToLower(text)
 	for i, t := range m.terms {
-		if strings.Contains(lower, string(t.text)) {
+		if bytes.Contains(m.lowerText, t.text) {
 			mask |= 1 << i
 		}
 	}
-	m.termMasks[text] = mask
 	return mask
 }
 
@@ -117,40 +112,34 @@ func (m *matcher) decodeMatching(d *blockDecoder, h *blockHeader, b []byte, outc
 	}
 
 	ids := alertIDBytes(h, b)
-	masks := blockMasks{matcher: m, decoder: d}
+	m.masks = m.masks[:0]
 	return d.decodeEntries(h, b, func(i int, row textRow) bool {
 		id := ids[i*len(alert.ID{}):][:len(alert.ID{})]
-		return isWanted(recorded[i]) && m.hasAllTerms(masks.ofTitle(&row), id)
+		return isWanted(recorded[i]) && m.hasAllTerms(m.titleMask(d, &row), id)
 	})
 }
 
-// blockMasks caches the termMask of each text of one block by its position, which is faster than by
-// the text itself.
-type blockMasks struct {
-	matcher *matcher
-	decoder *blockDecoder
-	masks   []uint64
-	isKnown []bool
+// textMask caches the termMask of a text, which many entries of a block share.
+type textMask struct {
+	mask    uint64
+	isKnown bool
 }
 
-// ofTitle returns a bit for each term that occurs in an entry's host, name or object.
-func (c *blockMasks) ofTitle(row *textRow) (mask uint64) {
-	if len(c.matcher.terms) == 0 {
+// titleMask returns a bit for each term that occurs in an entry's host, name or object.
+func (m *matcher) titleMask(d *blockDecoder, row *textRow) (mask uint64) {
+	if len(m.terms) == 0 {
 		return 0
 	}
-	texts := c.decoder.texts
-	if c.masks == nil {
-		c.masks = make([]uint64, len(texts))
-		c.isKnown = make([]bool, len(texts))
+	if len(m.masks) == 0 {
+		m.masks = append(m.masks, make([]textMask, len(d.texts))...)
 	}
 
 	for _, column := range titleColumns {
-		index := row[column]
-		if !c.isKnown[index] {
-			c.masks[index] = c.matcher.termMask(string(texts[index]))
-			c.isKnown[index] = true
+		cached := &m.masks[row[column]]
+		if !cached.isKnown {
+			*cached = textMask{mask: m.termMask(d.texts[row[column]]), isKnown: true}
 		}
-		mask |= c.masks[index]
+		mask |= cached.mask
 	}
 	return mask
 }
