@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -66,5 +67,34 @@ func TestTheFiltersMemoryForgetsWhatSCOMShowsNoLonger(t *testing.T) {
 		if counted := p.Status().Filter.Filtered; len(watches.onlyFiltered) > 300 || counted != 1000 {
 			t.Errorf("%d remembered, %d counted; want few, and all", len(watches.onlyFiltered), counted)
 		}
+	})
+}
+
+func TestAReconcileEvaluatesAFilteredRowAgainOnlyIfItDiffers(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := newSite(t, 2)
+		var evaluated atomic.Int64
+		s.enc.wants = func(a *alert.Alert) bool {
+			evaluated.Add(1)
+			return a.ObjectDisplayName == "renamed"
+		}
+		s.old(50)
+		s.each((*rig).begin)
+		s.pass(time.Hour)
+
+		evaluated.Store(0)
+		s.pass(3 * time.Hour)
+		if n := evaluated.Load(); n != 0 {
+			t.Errorf("reconciles have evaluated %d unchanged rows", n)
+		}
+
+		s.scom.mu.Lock()
+		s.scom.alerts[id(7)][0].a.ObjectDisplayName = "renamed" // SCOM keeps the alert's LastModified
+		s.scom.mu.Unlock()
+		s.pass(time.Hour)
+		if f := s.p.Status().Filter; f.Passed != 1 || f.Filtered != 49 {
+			t.Errorf("got %+v, want the renamed alert passed, and the others still counted", f)
+		}
+		s.each((*rig).end)
 	})
 }

@@ -70,6 +70,9 @@ func (f *Forecast) Predict(a *alert.Alert, inGroups bool) Prediction {
 	if f.policy.IsEndState(a.ResolutionState) {
 		return Prediction{}
 	}
+	if known.Entry == (ledger.Entry{}) && !f.policy.Filter.Wants(a) { // with many teams, most alerts
+		return Prediction{}
+	}
 	f.mutes.addInputs(a, known)
 	decision, _ := f.policy.Decide(a, *known, &f.times)
 	if f.summaries.Concerns(&known.Baseline) {

@@ -88,7 +88,8 @@ type Config struct {
 	// without changing its LastModified.
 	HasGroups, UsesMaintenance bool
 	// UsesHost is set if an alert's host affects whether the alert is sent.
-	UsesHost bool
+	UsesHost   bool
+	IsCatchAll bool // its selection also depends on what other pipelines have sent
 
 	// The rules for which changes are sent. decide.Policy describes each.
 	LifeCycle         decide.LifeCycle

@@ -71,7 +71,7 @@ func (r *reader) runQuery(
 		}
 		modified := alert.MillisOf(row.Alert.LastModified)
 		r.query.updateElapsed(modified)
-		if err := r.processRow(ctx, row.Alert); err != nil {
+		if err := r.processUnlessUnchanged(ctx, row); err != nil {
 			return err
 		}
 		r.query.updateNewest(modified)

@@ -27,6 +27,32 @@ type row struct {
 	noWorkflow bool // the row is sent without the fields of its rule or monitor
 }
 
+// processUnlessUnchanged is processRow, but only counts a row that the Filter has already excluded
+// exactly as it is. With many teams, nearly all rows of a reconcile are of that kind.
+func (r *reader) processUnlessUnchanged(ctx context.Context, returned alert.Row) error {
+	a := returned.Alert
+	if r.watched.renewIfUnchanged(a.ID, returned.Checksum, alert.MillisOf(r.query.start)) && r.hasNoOtherInputs(a.ID) {
+		r.counters.filtered.Inc()
+		return nil
+	}
+
+	if err := r.processRow(ctx, a); err != nil {
+		return err
+	}
+	row := &r.currentRow
+	if returned.Checksum != 0 && row.decision.Action == decide.Filtered && row.next == (ledger.Entry{}) {
+		r.watched.setChecksum(a.ID, returned.Checksum)
+	}
+	return nil
+}
+
+// hasNoOtherInputs reports whether the fields of an alert's row alone decide that it is filtered out.
+func (r *reader) hasNoOtherInputs(id alert.ID) bool {
+	p := r.pipeline
+	isSelectedByRow := !p.cfg.IsCatchAll && p.workflowNeeds == alert.WorkflowNeeds{}
+	return isSelectedByRow && !r.sendRequests.querying[id] && p.ledger.Entry(id) == ledger.Entry{}
+}
+
 // processRow evaluates one alert that SCOM has returned, and adds it to the current batch if it
 // must be sent or committed. An error aborts the query.
 func (r *reader) processRow(ctx context.Context, a *alert.Alert) (err error) {

@@ -165,7 +165,11 @@ func (r *reader) answerForSummaries(ctx context.Context, ids []alert.ID, onRow f
 
 // edit returns the changes of the summaries since the last commit, or nil.
 func (s *summaries) edit() *ledger.FlagEdit {
-	return ledger.Flags{Summaries: s.committed}.Edit(func(f *ledger.Flags) { f.Summaries = s.Stored() })
+	stored := s.Stored()
+	if slices.Equal(stored, s.committed) {
+		return nil
+	}
+	return ledger.Flags{Summaries: s.committed}.Edit(func(f *ledger.Flags) { f.Summaries = stored })
 }
 
 // summaryStatuses describes the committed summaries.

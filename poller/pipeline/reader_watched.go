@@ -89,23 +89,29 @@ func (w *watch) ensureSent() *sentAlert {
 type watched struct {
 	pipeline *Pipeline
 	byAlert  map[alert.ID]*watch
-	// onlyFiltered has the seenAt of each watch that isOnlyFiltered, in place of the watch. With many
+	// onlyFiltered has a short form of each watch that isOnlyFiltered, in place of the watch. With many
 	// teams, nearly all watches are of this kind, and the garbage collector skips a map without pointers.
-	onlyFiltered  map[alert.ID]alert.Millis
+	onlyFiltered  map[alert.ID]filteredRow
 	spare         *watch // an empty watch; most rows leave it empty, and so allocate nothing
 	optionalCount int
 	identityBytes int
 	sweptAt       time.Time
 }
 
+// filteredRow is the last row of an alert that is only filtered out.
+type filteredRow struct {
+	seenAt   alert.Millis
+	checksum uint64 // see alert.Row; zero if the next row must be evaluated in any case
+}
+
 func newWatched(p *Pipeline) watched {
-	return watched{pipeline: p, byAlert: map[alert.ID]*watch{}, onlyFiltered: map[alert.ID]alert.Millis{}}
+	return watched{pipeline: p, byAlert: map[alert.ID]*watch{}, onlyFiltered: map[alert.ID]filteredRow{}}
 }
 
 // get returns a copy of the alert's watch, or the zero value.
 func (ws *watched) get(id alert.ID) watch {
-	if seenAt, known := ws.onlyFiltered[id]; known {
-		return filteredWatch(seenAt)
+	if last, known := ws.onlyFiltered[id]; known {
+		return filteredWatch(last.seenAt)
 	}
 	if w := ws.byAlert[id]; w != nil {
 		return *w
@@ -120,7 +126,9 @@ func (ws *watched) edit(id alert.ID, change func(*watch)) {
 	wasOnlyFiltered := false
 	if !wasWhole {
 		w = ws.takeSpare()
-		w.seenAt, wasOnlyFiltered = ws.onlyFiltered[id]
+		var last filteredRow
+		last, wasOnlyFiltered = ws.onlyFiltered[id]
+		w.seenAt = last.seenAt
 		w.filtered = wasOnlyFiltered
 	}
 	before := w.counts()
@@ -135,7 +143,7 @@ func (ws *watched) edit(id alert.ID, change func(*watch)) {
 
 	isOnlyFiltered := w.isOnlyFiltered()
 	if isOnlyFiltered {
-		ws.onlyFiltered[id] = w.seenAt
+		ws.onlyFiltered[id] = filteredRow{seenAt: w.seenAt}
 	} else if wasOnlyFiltered {
 		delete(ws.onlyFiltered, id)
 	}
@@ -150,6 +158,22 @@ func (ws *watched) edit(id alert.ID, change func(*watch)) {
 		*w = watch{}
 		ws.spare = w
 	}
+}
+
+// setChecksum remembers the alert's row until the next edit, if the alert is only filtered out.
+func (ws *watched) setChecksum(id alert.ID, checksum uint64) {
+	if last, known := ws.onlyFiltered[id]; known {
+		ws.onlyFiltered[id] = filteredRow{seenAt: last.seenAt, checksum: checksum}
+	}
+}
+
+// renewIfUnchanged reports whether setChecksum has remembered this row. If so, it sets seenAt.
+func (ws *watched) renewIfUnchanged(id alert.ID, checksum uint64, seenAt alert.Millis) bool {
+	if checksum == 0 || ws.onlyFiltered[id].checksum != checksum {
+		return false
+	}
+	ws.onlyFiltered[id] = filteredRow{seenAt: seenAt, checksum: checksum}
+	return true
 }
 
 func (ws *watched) takeSpare() *watch {
@@ -235,8 +259,8 @@ func (ws *watched) sweep() {
 			ws.forgetUnlessOpen(id)
 		}
 	}
-	for id, seenAt := range ws.onlyFiltered {
-		if seenAt < oldest {
+	for id, last := range ws.onlyFiltered {
+		if last.seenAt < oldest {
 			ws.forgetUnlessOpen(id)
 		}
 	}

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"hash/maphash"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -26,11 +27,14 @@ type chunk struct {
 
 // spooledRow is a copy of an alert.Row that stays valid while it is buffered.
 type spooledRow struct {
-	alert alert.Alert
-	id    alert.ID
-	raw   []byte
-	err   error
+	alert    alert.Alert
+	id       alert.ID
+	raw      []byte
+	err      error
+	checksum uint64
 }
+
+var checksumSeed = maphash.MakeSeed()
 
 var chunkPool = sync.Pool{New: func() any { return &chunk{rows: make([]spooledRow, 0, maxChunkRows)} }}
 
@@ -45,8 +49,12 @@ func (c *chunk) add(row alert.Row) {
 	if row.Alert == nil {
 		return
 	}
-	a := &c.rows[len(c.rows)-1].alert
+	spooled := &c.rows[len(c.rows)-1]
+	a := &spooled.alert
 	*a = *row.Alert
+	if !a.Closed() {
+		spooled.checksum = maphash.Comparable(checksumSeed, *a)
+	}
 	c.bytes += a.TextBytes()
 	if a.LogEntry != nil {
 		a.LogEntry = new(*a.LogEntry)

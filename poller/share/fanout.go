@@ -264,7 +264,7 @@ func (f *fanOut) emitRows(c *chunk, ownQuery alert.Query, count *int, onRow func
 	var a alert.Alert // a copy, since the encoder writes to it
 	for i := range c.rows {
 		spooled := &c.rows[i]
-		row := alert.Row{ID: spooled.id, Raw: spooled.raw, Err: spooled.err}
+		row := alert.Row{ID: spooled.id, Raw: spooled.raw, Err: spooled.err, Checksum: spooled.checksum}
 		if spooled.err == nil {
 			if f.isBeforeQuery(ownQuery, &spooled.alert) {
 				continue

@@ -12,6 +12,7 @@ func TestSharedResultsChangeNeitherSelectionsNorErrorCounts(t *testing.T) {
 		{Filter: "!closed"}, {Filter: "!closed", EndsAtResolved: true},
 		{Filter: "managementGroup == 'A'", ManagementGroup: "A"}, {Filter: "managementGroup == 'A'", ManagementGroup: "B"},
 		{Filter: "repeatCount > 0", GlobalFilter: "!closed"}, {GlobalFilter: "repeatCount > 0"},
+		{Filter: "severity == 'Error'"}, {Filter: "severity == 'Error' and !closed"},
 		{Filter: fails}, {Filter: "!closed", GlobalFilter: fails}, {},
 	}
 	var shared SharedResults
@@ -26,6 +27,7 @@ func TestSharedResultsChangeNeitherSelectionsNorErrorCounts(t *testing.T) {
 	states := []uint8{alert.StateNew, alert.StateResolved, alert.StateClosed}
 	for step := range 60 { // each alert has more forms than are kept
 		a := alert.Alert{ID: alert.ID{byte(step / 20)}, Name: "disk", ResolutionState: states[step%3], RepeatCount: int64(step % 4)}
+		a.Severity = alert.Severity(step / 20)
 		for i, cfg := range configs {
 			if got, want := sharing[i].Wants(&a), alone[i].Wants(&a); got != want {
 				t.Fatalf("%+v wants %+v: %t, want %t", cfg, a, got, want)

@@ -183,6 +183,15 @@ func (n *Normaliser) Wants(a *alert.Alert) bool { return n.evaluate(a)&mayBeTrue
 // been looked up.
 func (n *Normaliser) SurelyWants(a *alert.Alert) bool { return n.evaluate(a) == mayBeTrue }
 
+// ExcludesWithoutGlobalFilter reports whether Filter or Computers exclude the alert.
+func (n *Normaliser) ExcludesWithoutGlobalFilter(a *alert.Alert) bool {
+	if n.computers != nil && !matchesAnyComputer(n.computers, a) {
+		return true
+	}
+	hasFilter := len(n.selectors) > 0 && n.selectors[0].key == FilterKey
+	return hasFilter && n.evaluateSelector(n.selectors[0], a) == mayBeFalse
+}
+
 func (n *Normaliser) evaluate(a *alert.Alert) truthSet {
 	own := n.evaluateOwnSelection(a)
 	if own == mayBeFalse || len(n.teams) == 0 {
@@ -199,14 +208,10 @@ func (n *Normaliser) evaluateOwnSelection(a *alert.Alert) truthSet {
 	if n.computers != nil && !matchesAnyComputer(n.computers, a) {
 		return mayBeFalse
 	}
-	var sharedResults []truthSet
-	if n.shared != nil && len(n.selectors) > 0 {
-		sharedResults = n.shared.resultsFor(a)
-	}
 
 	combined := mayBeTrue
 	for _, s := range n.selectors {
-		result := n.evaluateShared(s, a, sharedResults)
+		result := n.evaluateShared(s, a)
 		if result == mayBeFalse {
 			return mayBeFalse
 		}

@@ -27,6 +27,7 @@ type selector struct {
 	text       string
 	usesHost   bool
 	sharedSlot int               // see SharedResults
+	isLasting  bool              // it uses only lastingFields; set only with SharedResults
 	conditions func() []conjunct // compiled on first use, since only WhyFiltered needs them
 }
 

@@ -179,5 +179,15 @@ func TestAFilteredAlertIsRecordedAgainOnlyForAnotherFilter(t *testing.T) {
 		if got := recordedVersion(); got != 3 {
 			t.Errorf("after a change of the Filter, it is recorded for version %d, want 3", got)
 		}
+		w.change("primary", `"Filter"`, `"GlobalFilter": "priority != 'Low'", "Filter"`)
+		if got := recordedVersion(); got != 3 {
+			t.Errorf("with a GlobalFilter beside that Filter, it is recorded for version %d, want 3", got)
+		}
+		w.change("primary", "priority == 'High'", "")
+		w.pass(3 * time.Minute)
+		w.change("primary", "priority != 'Low'", "priority == 'Normal'")
+		if got := recordedVersion(); got != 6 {
+			t.Errorf("after a change of the GlobalFilter that excludes it, it is recorded for version %d, want 6", got)
+		}
 	})
 }

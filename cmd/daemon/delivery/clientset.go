@@ -253,6 +253,7 @@ func PipelineConfig(cfg *settings.Cluster, d settings.Destination, batchBytes in
 
 	applySendPolicy(&c, cfg.SendPolicy(d), d.Stream)
 	c.Selective = d.SelectionText() != ""
+	c.IsCatchAll = d.IsCatchAll()
 	for _, selection := range append([]settings.Destination{d}, d.Unless...) {
 		uses := normalise.UsedNames(selection.CombinedFilter())
 		c.HasGroups = c.HasGroups || len(selection.Groups) > 0

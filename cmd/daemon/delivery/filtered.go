@@ -35,7 +35,7 @@ type recentFiltered struct {
 // only after pipelineEncoder.prepare has succeeded.
 func (f *recentFiltered) onFiltered(a *alert.Alert) {
 	f.add(a)
-	f.recorder.RecordFiltered(a, f.encoder.alertNormaliser.Load().WhyFiltered)
+	f.recorder.RecordFiltered(a, f.encoder.alertNormaliser.Load())
 }
 
 // add puts the alert at the front of the list. It skips an alert that is already listed, and one

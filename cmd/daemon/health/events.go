@@ -21,19 +21,20 @@ import (
 // delivering, from the pipelines of events. If only events are polled, their pipelines are the main
 // ones.
 func splitByStream(all []pipeline.Status) (main, events []pipeline.Status) {
-	main = lists.Filter(all, func(p pipeline.Status) bool { return p.Stream != pipeline.StreamEvents })
-	if len(main) == 0 {
+	events = lists.Filter(all, func(p pipeline.Status) bool { return p.Stream == pipeline.StreamEvents })
+	if len(events) == 0 || len(events) == len(all) {
 		return all, nil
 	}
-	return main, lists.Filter(all, func(p pipeline.Status) bool { return p.Stream == pipeline.StreamEvents })
+	return lists.Filter(all, func(p pipeline.Status) bool { return p.Stream != pipeline.StreamEvents }), events
 }
 
 // mainPipelines returns the running main pipelines, as splitByStream defines them.
 func (in *Snapshot) mainPipelines() []Pipeline {
-	if main := lists.Filter(in.Pipelines, func(p Pipeline) bool { return p.Stream != pipeline.StreamEvents }); len(main) > 0 {
-		return main
+	isMain := func(p Pipeline) bool { return p.Stream != pipeline.StreamEvents }
+	if count := lists.Count(in.Pipelines, isMain); count == 0 || count == len(in.Pipelines) {
+		return in.Pipelines
 	}
-	return in.Pipelines
+	return lists.Filter(in.Pipelines, isMain)
 }
 
 // destinationOf returns the name of a pipeline's destination.

@@ -12,7 +12,7 @@ import (
 // Summaries returns the mutes that have not ended: active ones first, then by their end. The result
 // is never nil. heldBack has the number of muted alerts by mute ID, or is nil if that is unknown.
 func (l *List) Summaries(now time.Time, heldBack map[string]int) []v1.Mute {
-	all := []v1.Mute{}
+	all := make([]v1.Mute, 0, len(l.Rules))
 	for i := range l.Rules {
 		r := &l.Rules[i]
 		p, exists := r.Period(now)

@@ -3,6 +3,7 @@ package trace
 import (
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,6 +24,8 @@ type PipelineRecorder struct {
 	// filterVersion is the version of the settings that the pipeline started with. Later versions have
 	// the same Filter, because another Filter starts another pipeline.
 	filterVersion uint64
+	// ownFilterVersion is like filterVersion, but stays if only the GlobalFilter has changed since.
+	ownFilterVersion uint64
 	// carriesEvents is true for a pipeline of SCOM's events. The history does not count those,
 	// since a day's backlog of events is not late.
 	carriesEvents bool
@@ -36,14 +39,42 @@ type PipelineRecorder struct {
 // settings.
 func (r *Recorder) ForPipeline(d settings.Destination, version uint64) *PipelineRecorder {
 	p := &PipelineRecorder{
-		recorder:      r,
-		pipeline:      d.Pipeline(),
-		carriesEvents: d.Stream == settings.StreamEvents,
-		createdAt:     time.Now(),
-		filterVersion: version,
+		recorder:         r,
+		pipeline:         d.Pipeline(),
+		carriesEvents:    d.Stream == settings.StreamEvents,
+		createdAt:        time.Now(),
+		filterVersion:    version,
+		ownFilterVersion: r.ownFilters.versionOf(d, version),
 	}
 	p.SetSettingsVersion(version)
 	return p
+}
+
+// ownFilters remembers since which version of the settings each pipeline has had its Filter and
+// Computers. The zero value is ready to use.
+type ownFilters struct {
+	mu         sync.Mutex
+	byPipeline map[string]ownFilter
+}
+
+type ownFilter struct {
+	text    string
+	version uint64
+}
+
+// versionOf returns that version for a pipeline that starts under the current version.
+func (f *ownFilters) versionOf(d settings.Destination, current uint64) uint64 {
+	d.GlobalFilter = ""
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if last, known := f.byPipeline[d.Pipeline()]; known && last.text == d.SelectionText() {
+		return last.version
+	}
+	if f.byPipeline == nil {
+		f.byPipeline = map[string]ownFilter{}
+	}
+	f.byPipeline[d.Pipeline()] = ownFilter{text: d.SelectionText(), version: current}
+	return current
 }
 
 // SetSettingsVersion sets the version of the settings that is stored with further entries.
@@ -138,24 +169,29 @@ func (p *PipelineRecorder) inFirstRead(c *alert.Change) bool {
 
 // RecordFiltered records that the Filter excludes an alert. It normally writes one entry for each
 // change and filterVersion.
-func (p *PipelineRecorder) RecordFiltered(
-	a *alert.Alert, failedConditions func(*alert.Alert) []normalise.FailedCondition,
-) {
-	if !p.recorder.cache.MarkSeen(a.Version(), alert.OutcomeFiltered, p.pipeline, p.filterVersion) {
+func (p *PipelineRecorder) RecordFiltered(a *alert.Alert, selection *normalise.Normaliser) {
+	isNewFor := func(settingsVersion uint64) bool {
+		return p.recorder.cache.MarkSeen(a.Version(), alert.OutcomeFiltered, p.pipeline, settingsVersion)
+	}
+	if !isNewFor(p.filterVersion) {
+		return
+	}
+	// The reason in an earlier entry still holds if the destination's own keys exclude the alert.
+	if p.ownFilterVersion != p.filterVersion && selection.ExcludesWithoutGlobalFilter(a) && !isNewFor(p.ownFilterVersion) {
 		return
 	}
 
 	// Without a record, the previous leader's counts are unknown, so only new changes are counted.
 	// The record has an entry for each version of the settings, but the history counts a change once.
 	mayCount := p.recorder.record != nil || a.LastModified.After(p.createdAt)
-	if !p.carriesEvents && mayCount && p.recorder.cache.MarkSeen(a.Version(), alert.OutcomeFiltered, p.pipeline, 0) {
+	if !p.carriesEvents && mayCount && isNewFor(0) {
 		p.recorder.history.CountFiltered()
 	}
 	if p.recorder.record == nil {
 		return
 	}
 
-	lines := lists.Map(failedConditions(a), normalise.FailedCondition.Text)
+	lines := lists.Map(selection.WhyFiltered(a), normalise.FailedCondition.Text)
 	at := alert.MillisOf(time.Now())
 	facts := p.Facts(a)
 	facts.ReadAt = at

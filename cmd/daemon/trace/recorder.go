@@ -38,6 +38,7 @@ type Recorder struct {
 	history      *history.Store // kept on a witness too
 	copies       copyProgress
 	posts        postTracker
+	ownFilters   ownFilters
 	historyCache historyCache
 }
 
