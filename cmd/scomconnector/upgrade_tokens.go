@@ -36,6 +36,8 @@ func checkTokensAreSet(_ context.Context, site *upgradeSite) []upgradeEffect {
 			"upgrade the node instead of restarting it", local.NodeID, local.Path, previousRelease))
 	case len(local.Auth.NoTokenFrom) > 0:
 		return nil // such a site cannot put its tokens into use before the upgrade
+	case slices.ContainsFunc(site.status.Members, func(m v1.Member) bool { return runsVersion(m, version) }):
+		return nil // a restart could let an upgraded node lead, which the older nodes cannot follow
 	}
 	if i := slices.IndexFunc(site.status.Warnings, unsetTokenWarning.MatchString); i >= 0 {
 		return block(site.status.Warnings[i])

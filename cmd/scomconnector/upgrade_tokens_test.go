@@ -17,6 +17,8 @@ func TestANodeThatWouldRefuseItsClientsIsNotUpgraded(t *testing.T) {
 	witnessLacksToken := v1.Status{Warnings: tokens.Compare([]tokens.Member{
 		{Node: "primary", Fingerprints: tokens.Fingerprints{tokens.CallbackKey: {1}}}, {Node: "witness"},
 	}, nil)}
+	halfUpgraded := witnessLacksToken
+	halfUpgraded.Members = []v1.Member{{Node: "primary", Version: version}, {Node: "witness", Version: previousRelease}}
 	at := func(url string) v1.Status { return v1.Status{Members: []v1.Member{{URL: url}}} }
 
 	for name, c := range map[string]struct {
@@ -29,6 +31,7 @@ func TestANodeThatWouldRefuseItsClientsIsNotUpgraded(t *testing.T) {
 		"loopback":                 {upgradeSite{local: node("localhost:8085", "", "")}, ""},
 		"another node lacks one":   {upgradeSite{local: node(":8085", "r", "c"), status: witnessLacksToken}, "not on witness"},
 		"the upgrade applies them": {upgradeSite{local: node(":8085", "r", "c", "192.0.2.20"), status: witnessLacksToken}, ""},
+		"too late for a restart":   {upgradeSite{local: node(":8085", "r", "c"), status: halfUpgraded}, ""},
 		"--url":                    {upgradeSite{status: at("http://c1:8085")}, "without --url"},
 		"--url on loopback":        {upgradeSite{status: at("http://127.0.0.1:8085")}, ""},
 	} {
