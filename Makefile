@@ -52,21 +52,11 @@ soak:
 bench:
 	go test ./test/bench -run '^$$' -bench '^BenchmarkOldAndNew$$' -benchtime 1x -timeout 20m $(if $(ROUNDS),-rounds $(ROUNDS)) $(if $(OLD),-old $(OLD))
 
-# The figures of docs/performance.md and docs/development/benchmarks.md, with a target for each section. `make BenchmarkSteady` runs a single benchmark.
-figures: figures-latency figures-throughput figures-memory figures-scom figures-failover figures-closes figures-syncback figures-sdk figures-noise \
-	figures-commands
-figures-latency: BenchmarkLoadOnSCOM BenchmarkSteady BenchmarkChangeOfSettings BenchmarkAfterAStorm BenchmarkPageAfterAStorm BenchmarkStorm BenchmarkReminders
-figures-throughput: bench BenchmarkThroughput BenchmarkEtcdThroughput BenchmarkMutes
-figures-memory: BenchmarkIdle BenchmarkSteady BenchmarkAnswerOf15000 BenchmarkLoadOnSCOM BenchmarkOpenAlerts BenchmarkTwoMillionChanges
-figures-scom: BenchmarkLoadOnSCOM BenchmarkRuleLookUps BenchmarkALargeListOfComputers
-figures-failover: BenchmarkLeaderLost BenchmarkLeaderKilled BenchmarkHandover BenchmarkPairFollowerKilled BenchmarkPairLeaderKilled \
-	BenchmarkEtcdLeaderKilled BenchmarkEtcdHandover BenchmarkOverload BenchmarkPageAfterAMute BenchmarkFirstAlertAfterALoss
-figures-closes: BenchmarkCloses BenchmarkClosesDrained
+# The figures of docs/performance.md. `make BenchmarkSteady` runs a single benchmark, also one that is not listed here.
+figures: BenchmarkIdle BenchmarkSteady BenchmarkLoadOnSCOM BenchmarkOpenAlerts BenchmarkTwoMillionChanges BenchmarkCommandsAndPages \
+	BenchmarkStorm bench BenchmarkLeaderLost BenchmarkEtcdLeaderKilled
 figures-syncback:
 	SCOMCONNECTOR_REAL=1 SCOMCONNECTOR_FULL=1 go test ./test/simulated -run '^TestSyncBackOnALargeAccount$$' -count 1 -v
-figures-sdk: BenchmarkSDKAnswerOf15000 BenchmarkEvents BenchmarkAgentsList
-figures-noise: BenchmarkNoise
-figures-commands: BenchmarkCommandsAndPages
 
 BenchmarkThroughput BenchmarkEtcdThroughput: RUNS = 3
 BenchmarkOverload: BENCHFLAGS = -overload 5m

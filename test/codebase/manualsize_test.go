@@ -10,9 +10,10 @@ import (
 
 // The limits keep the manual short enough to be read. docs/development/architecture.md says what belongs in it, and where the rest goes.
 const (
-	maxManualPages    = 25
-	maxManualWords    = 34_000
-	maxChangelogWords = 2_000
+	maxManualPages      = 25
+	maxManualWords      = 24_000
+	maxDevelopmentWords = 4_500
+	maxChangelogWords   = 1_200
 )
 
 // wordCount counts as wc -w does.
@@ -31,6 +32,18 @@ func TestTheManualIsShort(t *testing.T) {
 	}
 	if words > maxManualWords {
 		t.Errorf("docs/*.md have %d words, want at most %d: leave out what does not change what a user does", words, maxManualWords)
+	}
+}
+
+func TestThePagesForDevelopersAreShort(t *testing.T) {
+	words := 0
+	for _, p := range manualPages(t) {
+		if path.Dir(p.Name) == "docs/development" {
+			words += wordCount(p)
+		}
+	}
+	if words == 0 || words > maxDevelopmentWords {
+		t.Errorf("docs/development/*.md have %d words, want at most %d", words, maxDevelopmentWords)
 	}
 }
 

@@ -30,7 +30,7 @@ const teamCount = 5
 
 func routingKeyOf(team int) string { return fmt.Sprintf("simulatedRoutingKey%013d", team) }
 
-// `make figures-syncback` prints this test's figures at full size for docs/performance.md. It is not a Benchmark, because those cannot
+// `make figures-syncback` prints this test's figures at full size. It is not a Benchmark, because those cannot
 // use simulated time.
 func TestSyncBackOnALargeAccount(t *testing.T) {
 	testmain.SkipUnlessReal(t)
