@@ -65,7 +65,7 @@ func (r *SharedResults) Share(n *Normaliser) {
 	r.lasting = make([]truthSet, len(r.slots))
 }
 
-// resultsFor returns the results so far that hold for this form of the alert, if s is the filter.
+// resultsFor returns the list that caches the result of s for this form of the alert.
 func (r *SharedResults) resultsFor(s *selector, a *alert.Alert) []truthSet {
 	if a.ID != r.alertID || r.used == maxSharedForms {
 		r.alertID = a.ID

@@ -62,7 +62,8 @@ type ownFilter struct {
 	version uint64
 }
 
-// versionOf returns that version for a pipeline that starts under the current version.
+// versionOf returns the version of the settings since which the destination has had its Filter and
+// Computers. If they are new, it remembers and returns current.
 func (f *ownFilters) versionOf(d settings.Destination, current uint64) uint64 {
 	d.GlobalFilter = ""
 	f.mu.Lock()
