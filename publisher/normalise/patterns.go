@@ -14,6 +14,9 @@ import (
 var (
 	// wildcardForm matches a pattern that has no syntax of a regular expression besides stars and dots.
 	wildcardForm = regexp.MustCompile(`^[\pL\pN _.*-]+$`)
+	// questionMarks matches a name with wildcards for single characters, such as web??. One question
+	// mark alone may be meant, as in https?.
+	questionMarks = regexp.MustCompile(`^[\pL\pN _.-]+\?\?[\pL\pN _.?-]*$`)
 	// windowsNameInPattern matches a drive, or a name in capitals, that is followed by one backslash
 	// and a word, as in D:\data or CONTOSO\tom. In small letters it matches only a service account,
 	// because is\sdown means a blank.
@@ -43,7 +46,7 @@ func patternMistakes(root *ast.Node) (mistakes []error) {
 	return mistakes
 }
 
-// wildcardMistake returns an error if a star in the pattern is meant as a wildcard. 'test*' finds "tes"
+// wildcardMistake returns an error if a star or question mark is meant as a wildcard. 'test*' finds "tes"
 // anywhere, and so selects updates01.
 func wildcardMistake(pattern string) error {
 	advice := "write .* for any text"
@@ -53,6 +56,10 @@ func wildcardMistake(pattern string) error {
 	shown := ClipEscaped(pattern, maxExtraValueBytes)
 	if strings.HasPrefix(pattern, "*") {
 		return fmt.Errorf("in matches '%s', * is not a wildcard: %s", shown, advice)
+	}
+
+	if questionMarks.MatchString(pattern) {
+		return fmt.Errorf("in matches '%s', ? is not a wildcard: write . for any character. For an optional one, write {0,1}", shown)
 	}
 
 	tree, err := syntax.Parse(pattern, syntax.Perl)

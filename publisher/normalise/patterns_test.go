@@ -28,6 +28,8 @@ func TestAWildcardInAPatternIsRefusedWithTheRightForm(t *testing.T) {
 		`*sql*`:             `write 'sql'`,
 		`*.contoso.com`:     `write '[.]contoso[.]com$'`,
 		`(?i)^(sql|web*)`:   `repeats the b: write .* for any text`,
+		`web??`:             `write . for any character`,
+		`https?`:            "",
 		`^test`:             "", `test.*`: "", `sql\\d*`: "", `sql0{0,}1`: "", `[a*]`: "", `a\\*`: "", `(ab)*c`: "", `Error: *5`: "",
 	} {
 		if got := refusalOf(pattern); !strings.Contains(got, want) || (got == "") != (want == "") {
