@@ -16,9 +16,15 @@ func declaredMethods(t *testing.T) map[string]bool {
 	t.Helper()
 	declaration := regexp.MustCompile(`(?m)^func \(\w+ \*?(\w+)\) (\w+)\(`)
 	methods := map[string]bool{}
-	err := filepath.WalkDir("../..", func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || !strings.HasSuffix(path, ".go") {
+	err := filepath.WalkDir("../..", func(path string, entry fs.DirEntry, err error) error {
+		if err != nil {
 			return err
+		}
+		if entry.Name() == "vendor" {
+			return filepath.SkipDir
+		}
+		if !strings.HasSuffix(path, ".go") {
+			return nil
 		}
 		source, err := os.ReadFile(path)
 		for _, match := range declaration.FindAllStringSubmatch(string(source), -1) {
