@@ -3,7 +3,7 @@
 VERSION ?= $(shell git describe --tags --dirty 2>/dev/null || \
 	TZ=UTC git log -1 --abbrev=12 --date=format-local:%Y%m%d%H%M%S --format='0.0.0~git%cd.%h' 2>/dev/null || echo dev)
 REVISION ?= $(shell git rev-parse HEAD 2>/dev/null)
-LDFLAGS  = -s -w -X main.version=$(VERSION) -X main.revision=$(REVISION)
+LDFLAGS  = -s -w -X scomconnector/cmd/cli.linkedVersion=$(VERSION) -X scomconnector/cmd/cli.linkedRevision=$(REVISION)
 
 .PHONY: build demo test check ci soak bench figures pictures lint samples release scomsdk
 
@@ -63,7 +63,7 @@ BenchmarkOverload: BENCHFLAGS = -overload 5m
 BenchmarkALargeListOfComputers: PACKAGE = ./poller/source
 BenchmarkALargeListOfComputers: RUNS = 10
 BenchmarkNoise: PACKAGE = ./cmd/daemon/preview
-BenchmarkAgentsList: PACKAGE = ./cmd/scomconnector
+BenchmarkAgentsList: PACKAGE = ./cmd/cli
 
 # With SCOMCONNECTOR_REAL, a benchmark fails without its etcd or Mono, instead of leaving its figure out.
 Benchmark%:

@@ -86,7 +86,8 @@ func (b *build) run(ctx context.Context) (files []string, err error) {
 // compile builds the program. It overrides Go's environment variables, so that the settings of this
 // machine do not change the result.
 func (b *build) compile(ctx context.Context) error {
-	ldflags := "-s -w -buildid= -X main.version=" + b.version + " -X main.revision=" + b.revision
+	ldflags := "-s -w -buildid= -X scomconnector/cmd/cli.linkedVersion=" + b.version +
+		" -X scomconnector/cmd/cli.linkedRevision=" + b.revision
 	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", ldflags, "-o", b.program,
 		"./cmd/scomconnector")
 	cmd.Env = append(os.Environ(), "GOOS="+b.goos, "GOARCH="+b.arch, "CGO_ENABLED=0", "GOFLAGS=", "GOAMD64=v1",

@@ -45,7 +45,8 @@ var mayImport = map[string][]string{
 	"cmd/daemon":             {"api/", "cluster/", "poller/", "publisher/", "deploy/service", "cmd/settings/"},
 	"cmd/tools":              {"api/", "cluster/", "poller/scom", "poller/syncback", "publisher/", "deploy/service", "cmd/settings/", "cmd/daemon"},
 	"cmd/demo":               {},
-	"cmd/scomconnector":      {"api/", "cluster/", "poller/", "publisher/", "cmd/", "deploy/service"},
+	"cmd/cli":                {"api/", "cluster/", "poller/", "publisher/", "cmd/", "deploy/service"},
+	"cmd/scomconnector":      {"cmd/cli"},
 	"deploy/moogsoft":        {},
 	"deploy/release":         {"poller/scom", "deploy/service"},
 }
@@ -154,7 +155,7 @@ func checkImport(t *testing.T, from, imp string) {
 			t.Errorf("%s imports %s: only the standard library is allowed there", from, imp)
 		}
 	case slices.Contains(fakes, to):
-		if own != "cmd/scomconnector" && own != "cmd/demo" {
+		if own != "cmd/cli" && own != "cmd/demo" {
 			t.Errorf("%s imports the fake %s: only tests and the demo may", from, to)
 		}
 	case !slices.ContainsFunc(slices.Concat(mayImport[own], []string{own, "poller/alert", "poller/ledger", "poller/kit"}), covers):

@@ -251,7 +251,7 @@ func TestTheManualsCommandsWork(t *testing.T) {
 			case slices.ContainsFunc(args, func(a string) bool { return a == "KEY" || a == "ID" || a == "FILE" || a == "COMMAND" }):
 				continue
 			case args[0] == "check" && slices.Contains(args, "--alert"):
-				continue // it needs a file with teams: the transcripts of cmd/scomconnector have some
+				continue // it needs a file with teams: the transcripts of cmd/cli have some
 			case what == "destination add":
 				continue // it would call the vendor: test/processes runs it with a stand-in
 			case what == "destination remove":

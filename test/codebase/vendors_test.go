@@ -16,7 +16,7 @@ import (
 var vendorName = regexp.MustCompile(`(?i:pagerduty|servicenow|alertmanager|apex|jira|ntfy|google.?chat|mattermost)|\b[sS]lack|\bTeams|[aA]zure[^/]`)
 
 // mayNameAVendor are the files that set up Azure, and the help whose examples need a type.
-var mayNameAVendor = []string{"cmd/scomconnector/init.go", "cmd/setup/scaffold/azure.go", "cmd/scomconnector/destination_add.go"}
+var mayNameAVendor = []string{"cmd/cli/init.go", "cmd/setup/scaffold/azure.go", "cmd/cli/destination_add.go"}
 
 func TestOnlyATypesPackageNamesItsVendor(t *testing.T) {
 	t.Parallel()

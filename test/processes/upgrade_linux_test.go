@@ -23,7 +23,7 @@ import (
 // built is the program as a release of that version.
 func built(t testing.TB, version string) string {
 	t.Helper()
-	path, err := rig.Build("scomconnector-"+version, nil, "-ldflags=-s -w -X main.version="+version, "scomconnector/cmd/scomconnector")
+	path, err := rig.Build("scomconnector-"+version, nil, "-ldflags=-s -w -X scomconnector/cmd/cli.linkedVersion="+version, "scomconnector/cmd/scomconnector")
 	if err != nil {
 		t.Fatal(err)
 	}

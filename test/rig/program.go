@@ -94,7 +94,9 @@ const UnoptimizedFlag = "-gcflags=scomconnector/...=-N -l -dwarf=false"
 // BuildCommit builds the program of a commit from git's history.
 func BuildCommit(t testing.TB, commit string, flags ...string) string {
 	t.Helper()
-	version := "-ldflags=-s -X main.version=" + cmp.Or(releaseVersions[commit], "dev")
+	// Up to e5f95326 the version was a variable of package main.
+	version := fmt.Sprintf("-ldflags=-s -X main.version=%s -X scomconnector/cmd/cli.linkedVersion=%[1]s",
+		cmp.Or(releaseVersions[commit], "dev"))
 	return BuildSource(t, CheckOut(t, commit), append([]string{version}, flags...)...)
 }
 

@@ -211,7 +211,7 @@ func (w *world) sever(id, server string) {
 
 func (w *world) restore(id, server string) { w.net.Heal(host(id), server) }
 
-// start runs a daemon as cmd/scomconnector does, from files' texts.
+// start runs a daemon as cmd/cli does, from files' texts.
 func (w *world) start(id string) {
 	w.t.Helper()
 	node, faults := settings.ParseNode("node.json", []byte(w.nodeText(id)), cmp.Or(w.folder(id), "/"))

@@ -1,5 +1,5 @@
 // Package receiving serves the demo's web page, which shows what people would see in the simulated
-// Moogsoft, PagerDuty and Slack. Only the demo command in cmd/scomconnector uses it. Read
+// Moogsoft, PagerDuty and Slack. Only the demo command in cmd/cli uses it. Read
 // receiving.go first.
 //
 // The page shows only what the simulators have received, and never changes SCOM itself. When a

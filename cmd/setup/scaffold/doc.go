@@ -1,5 +1,5 @@
 // Package scaffold implements init: it creates a folder for each node of a new cluster, ready to
-// copy. cmd/scomconnector calls it, and package install uses its Draft for init --install. Start
+// copy. cmd/cli calls it, and package install uses its Draft for init --install. Start
 // with init.go.
 //
 // Init writes both settings files with explanatory comments, and prints the steps that are left for

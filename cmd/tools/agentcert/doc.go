@@ -1,5 +1,5 @@
 // Package agentcert issues certificates to SCOM's agents in domains that SCOM does not trust. The
-// agentcert command in cmd/scomconnector uses it. Read authority.go first, and then scan.go.
+// agentcert command in cmd/cli uses it. Read authority.go first, and then scan.go.
 //
 // An agent's machine creates its key and a certificate request with Windows' certreq. An Authority
 // signs the request, and returns the certificate inside an installer. That script installs the

@@ -1,5 +1,5 @@
 // Package agents spreads SCOM's agents evenly over its management servers. The agents command in
-// cmd/scomconnector uses it. Read plan.go first, and then run.go.
+// cmd/cli uses it. Read plan.go first, and then run.go.
 //
 // MakePlan computes a plan. It does no I/O, and returns the same plan for the same input. The plan
 // moves as few agents as possible, and none that Active Directory would move back. Run applies a

@@ -1,5 +1,5 @@
 // Package doctor checks every hop between SCOM and the destinations from one node's machine. Each
-// check reports an observation and, if needed, a remedy. The commands in cmd/scomconnector call it,
+// check reports an observation and, if needed, a remedy. The commands in cmd/cli call it,
 // chiefly "doctor". Start with doctor.go.
 //
 //	report := doctor.Run(ctx, doctor.Options{NodeFile: "/etc/scomconnector/node.json"})

@@ -1,5 +1,5 @@
 // Package logging writes a node's log to the console, a rotating file and the Windows event log.
-// cmd/scomconnector opens the log; the setup packages and doctor use its levels and file names.
+// cmd/cli opens the log; the setup packages and doctor use its levels and file names.
 // Read logging.go first.
 //
 //	log, err := logging.Open(logging.Config{Level: "INFO", File: "/var/log/scomconnector.log", MaxSizeMB: 50, MaxBackups: 5}, os.Stderr)

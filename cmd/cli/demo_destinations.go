@@ -1,0 +1,64 @@
+package cli
+
+import (
+	"fmt"
+	"net/http"
+	"net/netip"
+	"strings"
+
+	"scomconnector/cmd/demo/site"
+	"scomconnector/publisher/publishertest"
+)
+
+// startServiceNow is the demoDestination for ServiceNow, which gets only errors. Unlike a pager or
+// a chat it has no rate limit, so it keeps up with --storm.
+func (s *demoEnvironment) startServiceNow(_ string, ip netip.Addr) (string, error) {
+	ln, err := listenOrFreePort(ip, 0)
+	if err != nil {
+		return "", err
+	}
+	hasKey := func(r *http.Request) bool { return r.Header.Get("X-Sn-Apikey") == "simulated" }
+	instance := publishertest.NewServiceNow(publishertest.ServiceNowAccess{LoggedOn: hasKey})
+	instance.Serve(ln)
+	s.otherReceivers = append(s.otherReceivers, demoReceiver{name: "ServiceNow", demoSimulator: instance.Receiver})
+	return fmt.Sprintf(`{"Name": "servicenow", "Type": "servicenow", "Url": "http://%s", "ApiKey": "plain:simulated",
+      "Filter": "severity == 'Error'"}`, ln.Addr()), nil
+}
+
+// startPagerDuty is the demoDestination for PagerDuty, which gets only errors. Resolving an
+// incident there closes the alert in SCOM.
+func (s *demoEnvironment) startPagerDuty(_ string, ip netip.Addr) (string, error) {
+	const routingKey = "simulated00000000000000000000000"
+	ln, err := listenOrFreePort(ip, 0)
+	if err != nil {
+		return "", err
+	}
+	s.pager = publishertest.NewPagerDuty(routingKey)
+	s.pager.Configure(publishertest.PagerSetup{APIKey: "simulated"})
+	s.pager.Serve(ln)
+	s.otherReceivers = append(s.otherReceivers, demoReceiver{name: "PagerDuty", demoSimulator: s.pager})
+	return fmt.Sprintf(`{"Name": "pagerduty", "Type": "pagerduty", "Url": %q, "RoutingKey": "plain:%s", "ApiKey": "plain:simulated",
+      "Filter": "severity == 'Error' and !inMaintenance", "SyncBack": ["close"],
+      %s}`, s.pager.URL(), routingKey, siteSelectionKeys()), nil
+}
+
+// startSlack is the demoDestination for a channel in Slack.
+func (s *demoEnvironment) startSlack(_ string, ip netip.Addr) (string, error) {
+	ln, err := listenOrFreePort(ip, 0)
+	if err != nil {
+		return "", err
+	}
+	s.chat = publishertest.NewSlack()
+	s.chat.Serve(ln)
+	s.otherReceivers = append(s.otherReceivers, demoReceiver{name: "Slack", demoSimulator: s.chat})
+	return fmt.Sprintf(
+		`{"Name": "slack", "Type": "slack", "Url": "http://%s", "UrlSecret": "plain:%s",
+      %s}`, ln.Addr(), s.chat.URL(), siteSelectionKeys()), nil
+}
+
+// siteSelectionKeys returns the keys of a destination's entry that select the alerts of the demo
+// site's servers, including alerts raised while the nodes start. They exclude the servers of
+// --storm, whose alerts would keep a pager busy for hours.
+func siteSelectionKeys() string {
+	return `"FirstStart": "open", "Computers": ["` + strings.Join(site.Servers(), `", "`) + `"]`
+}

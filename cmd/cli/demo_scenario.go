@@ -1,0 +1,210 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"scomconnector/api/client"
+	"scomconnector/cmd/demo/site"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
+	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
+)
+
+const (
+	// demoStepTimeout is how long the demo waits for each step of its scenario.
+	demoStepTimeout = 30 * time.Second
+	// demoRetention is how often the simulators are pruned, and the age from which finished alerts
+	// are dropped. It bounds their memory, so that a demo can run for days.
+	demoRetention = time.Hour
+)
+
+// runScenario prints the addresses, plays the examples, and then keeps raising alerts until ctx is
+// done. Even with all flags, its output has fewer than 24 lines of 80 characters, so the addresses
+// stay on the screen.
+func (s *demoEnvironment) runScenario(ctx context.Context, out *demoScreen, opts demoOptions) error {
+	servers := site.New(s.group)
+	if err := s.awaitLeader(ctx, s.nodes[0].url); err != nil {
+		return err
+	}
+	out.printLine("\nOpen %s in a browser. Ctrl-C stops the demo.", s.nodes[0].url)
+	out.printLine("That is the Primary, which is the leader. The other nodes are at\n%s (Secondary) and %s (witness).",
+		s.nodes[1].url, s.nodes[2].url)
+	out.printLine(
+		"\nOpen %s to see what Moogsoft, PagerDuty and Slack show.\nClose an alert there, and SCOM and the others follow.",
+		s.pageURL())
+
+	if err := s.playExamples(ctx, out, servers); err != nil {
+		return err
+	}
+	if opts.storm > 0 {
+		if err := s.raiseStorm(ctx, out, opts.storm); err != nil {
+			return err
+		}
+	}
+	if opts.fault.inject != nil {
+		opts.fault.inject(s)
+		out.printLine("Simulated fault: %s.", opts.fault.description)
+	}
+
+	var wg sync.WaitGroup
+	wg.Go(func() { s.showTotals(ctx, out) })
+	wg.Go(func() { s.pruneSimulators(ctx) })
+	wg.Go(func() { servers.RunStorm(ctx) })
+	servers.Run(ctx)
+	wg.Wait()
+	return nil
+}
+
+// playExamples raises the first alerts. It waits until the simulators show the outcome of three
+// examples, and prints them.
+func (s *demoEnvironment) playExamples(ctx context.Context, out *demoScreen, servers *site.Site) error {
+	var warningID, errorID string
+	for _, f := range site.InitialFaults {
+		switch id := servers.Raise(f); {
+		case f.Equal(site.DiskLow):
+			warningID = id
+		case f.Equal(site.SalesOffline):
+			errorID = id
+		}
+	}
+	if err := awaitDelivery(ctx, errorID, s.receivers()); err != nil {
+		return err
+	}
+	if err := awaitDelivery(ctx, warningID, s.receivers()[:1]); err != nil {
+		return err
+	}
+	closedID := servers.Raise(site.BackupFailed)
+	if err := awaitDelivery(ctx, closedID, s.receivers()); err != nil {
+		return err
+	}
+
+	names := lists.Map(s.receivers(), func(r demoReceiver) string { return r.name })
+	out.printLine("\nSCOM and the destinations are simulated. Find these on the Alerts page:")
+	out.printLine("  sql07  an error, delivered to %s", human.List(names, "and"))
+	out.printLine("  web03  a warning, delivered to Moogsoft and filtered out for ServiceNow")
+	if err := s.closeFromMoogsoft(ctx, closedID); err != nil {
+		return err
+	}
+	out.printLine("  app12  closed in Moogsoft; the connector has closed it in SCOM too")
+	out.printLine("In a minute, 25 servers fail at once. PagerDuty and Slack get a summary.")
+	return nil
+}
+
+func awaitDelivery(ctx context.Context, id string, to []demoReceiver) error {
+	for _, r := range to {
+		if err := demoAwait(ctx, "an alert did not reach "+r.name, func(context.Context) bool {
+			return r.hasReceived(id)
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// closeFromMoogsoft closes an alert in the simulated Moogsoft, and waits until SCOM has closed it
+// too.
+func (s *demoEnvironment) closeFromMoogsoft(ctx context.Context, id string) error {
+	if err := s.page.Moogsoft.Close(ctx, id); err != nil {
+		return err
+	}
+	return demoAwait(ctx, "the close request was accepted, but SCOM did not close the alert", func(context.Context) bool {
+		a, _ := s.group.Get(id)
+		return a.ResolutionState == scomtest.Closed
+	})
+}
+
+// raiseStorm raises n alerts at once and shows how fast they are delivered to Moogsoft.
+func (s *demoEnvironment) raiseStorm(ctx context.Context, out *demoScreen, n int) error {
+	before := s.lam.Counts().Events
+	start := time.Now()
+	raised := make(chan error, 1)
+	go func() {
+		_, err := s.group.RaiseStorm(ctx, n, 2*time.Second)
+		raised <- err
+	}()
+	for delivered := 0; delivered < n; delivered = s.lam.Counts().Events - before {
+		out.showProgress(fmt.Sprintf("Storm: %s of %s alerts delivered", human.Number(delivered), human.Number(n)))
+		if !retry.Sleep(ctx, 100*time.Millisecond) {
+			return errors.Join(ctx.Err(), <-raised)
+		}
+	}
+	took := time.Since(start).Seconds()
+	out.printLine("Storm: %s delivered in %.1f s (%s/s), %s.",
+		human.Count(n, "alert", "alerts"), took, human.Number(int(float64(n)/took)),
+		human.Count(s.lam.Counts().Duplicates, "duplicate", "duplicates"))
+	return <-raised
+}
+
+// showTotals updates the totals of delivered events on the last line, until ctx is done.
+func (s *demoEnvironment) showTotals(ctx context.Context, out *demoScreen) {
+	for range retry.Every(ctx, time.Second) {
+		totals := lists.Map(s.receivers(), func(r demoReceiver) string { return human.Number(r.Counts().Events) + " to " + r.name })
+		out.showProgress(totalsLine(totals))
+	}
+}
+
+// totalsLine formats the totals. It drops the last ones if they do not fit into 80 columns, because
+// a wrapped line cannot be overwritten.
+func totalsLine(totals []string) string {
+	line := "Delivered: " + strings.Join(totals, ", ")
+	if len(line) >= 80 {
+		return totalsLine(totals[:len(totals)-1])
+	}
+	return line
+}
+
+// pruneSimulators periodically drops the recorded events, and the finished alerts that are older
+// than demoRetention, until ctx is done.
+func (s *demoEnvironment) pruneSimulators(ctx context.Context) {
+	for retry.Sleep(ctx, demoRetention) {
+		before := time.Now().Add(-demoRetention)
+		s.group.Groom(before)
+		for _, r := range s.receivers() {
+			r.Groom(before)
+		}
+	}
+}
+
+// receivers returns the simulators of all destinations, beginning with Moogsoft.
+func (s *demoEnvironment) receivers() []demoReceiver {
+	return append([]demoReceiver{{name: "Moogsoft", demoSimulator: s.lam}}, s.otherReceivers...)
+}
+
+// hasReceived reports whether the destination has accepted an event for the alert. It searches the
+// whole body, because each type of destination has the ID in a different field.
+func (r demoReceiver) hasReceived(id string) bool {
+	return slices.ContainsFunc(r.Received(), func(e publishertest.Event) bool {
+		return bytes.Contains(e.Body, []byte(id))
+	})
+}
+
+// awaitLeader waits until the node at url is the leader, using the same check as a load balancer.
+func (s *demoEnvironment) awaitLeader(ctx context.Context, url string) error {
+	node := client.New(url, "")
+	return demoAwait(ctx, "the Primary did not become leader", func(ctx context.Context) bool {
+		leads, err := node.Leads(ctx)
+		return err == nil && leads
+	})
+}
+
+// demoAwait polls done until it returns true. After demoStepTimeout it returns an error that begins
+// with failure.
+func demoAwait(ctx context.Context, failure string, done func(context.Context) bool) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, demoStepTimeout, fmt.Errorf("%s within %v", failure, demoStepTimeout))
+	defer cancel()
+	for !done(ctx) {
+		if !retry.Sleep(ctx, 50*time.Millisecond) {
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,83 @@
+package cli
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+)
+
+// Somebody who reads about refused closes finds below how many there are and the command that shows them, and a server that has
+// done nothing yet is not called connected.
+func TestStatusNamesWhatWaitsForAPerson(t *testing.T) {
+	s := v1.Status{
+		Outbox: v1.OutboxList{Pending: 3, Oldest: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)},
+		Parked: v1.Parked{Count: 4}, Refused: v1.ParkedRequestList{Count: 2},
+		LAMs: []v1.LAM{{Name: "moog1", Type: "lam", State: "unknown", InUse: true}},
+	}
+	var out bytes.Buffer
+	if err := printStatus(terminal{out: &out}, &s); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{
+		"close requests waiting: 3, the oldest since 2026-01-02 03:04:05Z: scomconnector outbox",
+		"parked: 2 close requests, 4 alerts: scomconnector parked list",
+		"moog1        Unknown  yes     none known yet",
+	} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("it lacks %q:\n%s", want, out.String())
+		}
+	}
+	out.Reset()
+	if err := printStatus(terminal{out: &out}, &v1.Status{}); err != nil || strings.Contains(out.String(), "parked list") {
+		t.Errorf("with nothing open: %v\n%s", err, out.String())
+	}
+}
+
+// The simulators take one account, and say which.
+func TestTheSimulatorsNameTheirAccount(t *testing.T) {
+	var out bytes.Buffer
+	printSimulatorAddresses(&out, "127.0.0.1")
+	for _, want := range []string{"http://127.0.0.1:8080/OperationsManager", `CONTOSO\svc-moogsoft, password simulated`} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("it lacks %q:\n%s", want, out.String())
+		}
+	}
+}
+
+// What the page says is said as it is true in a terminal: there is no page there, and a refused log-on is tried with a word only.
+func TestStatusNamesTheCommandThatIsTaken(t *testing.T) {
+	s := v1.Status{
+		Verdict:   v1.Verdict{Level: v1.Degraded, Text: "The Filter has let nothing through.", Do: "look at what it holds back; roll back"},
+		NextTries: []v1.NextTry{{What: v1.TryLAM, Name: "lam1"}, {What: v1.TrySCOM, Name: "scom1", Account: `CONTOSO\svc-moogsoft`, LogOn: 2}},
+	}
+	var out strings.Builder
+	if err := printStatus(terminal{out: &out}, &s); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{
+		"holds back; roll back\n", " To retry now: scomconnector try lam\n", " Once the account is unlocked: scomconnector try scom --unlocked\n",
+	} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("got\n%s\nwant %q", out.String(), want)
+		}
+	}
+}
+
+func TestStatusBeginsWithHeadlineCauseAndAction(t *testing.T) {
+	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+	since := now.Add(-4 * time.Minute)
+	for want, v := range map[string]v1.Verdict{
+		"STOPPED: hook is down (not delivering for 4 min, since 2026-01-02 03:00:05Z)\nIt returns HTTP 503.\nAction: check it\n\n": {
+			Level: v1.Stopped, Text: "the sentence", Headline: "hook is down", Explanation: "It returns HTTP 503.", Do: "check it", Since: since,
+		},
+		"OK: Delivering\nAll is sent.\n\n": {Level: v1.OK, Text: "the sentence", Headline: "Delivering", Explanation: "All is sent.", Since: since},
+	} {
+		var out strings.Builder
+		if err := printStatus(terminal{out: &out}, &v1.Status{Time: now, Verdict: v}); err != nil || !strings.HasPrefix(out.String(), want) {
+			t.Errorf("got %v\n%s\nwant it to begin with\n%s", err, &out, want)
+		}
+	}
+}
