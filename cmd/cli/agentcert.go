@@ -84,7 +84,7 @@ func newAgentCertSignCommand() *cobra.Command {
 		"`DIR` keep signing requests for --names that appear in this folder, such as a share, until Ctrl-C")
 	s.json = jsonFlag(flags)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return certHint(signAgentRequests(terminalOf(cmd), &s, *ca, *names, *watch))
+		return certHint(signAgentRequests(cmd.Context(), terminalOf(cmd), &s, *ca, *names, *watch))
 	}
 	return cmd
 }

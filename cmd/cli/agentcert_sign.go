@@ -7,11 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	v1 "scomconnector/api/v1"
@@ -28,7 +26,7 @@ type agentSigner struct {
 	answers       *bufio.Reader // the user's answers to prompts; nil if nobody can answer
 }
 
-func signAgentRequests(t terminal, s *agentSigner, ca, namesFile, watchDir string) error {
+func signAgentRequests(ctx context.Context, t terminal, s *agentSigner, ca, namesFile, watchDir string) error {
 	if watchDir != "" {
 		if s.in != "" || namesFile == "" {
 			return usageError{errors.New("--watch replaces --in, and needs --names FILE")}
@@ -46,7 +44,7 @@ func signAgentRequests(t terminal, s *agentSigner, ca, namesFile, watchDir strin
 	}
 
 	if watchDir != "" {
-		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+		ctx, stop := untilInterrupt(ctx)
 		defer stop()
 		return s.watch(ctx, t, namesFile)
 	}

@@ -131,7 +131,7 @@ func TestARequestThatIsLeftFailsTheRun(t *testing.T) {
 		defer nobody.Close()
 		var out, errs bytes.Buffer
 		args := []string{"agentcert", "sign", "--ca", ca, "--in", share, "--names", names}
-		code := Run(context.Background(), terminal{in: nobody, out: &out, err: &errs}, args)
+		code := Run(context.Background(), Env{In: nobody, Out: &out, Err: &errs}, args)
 		if code != c.code || !strings.Contains(out.String(), c.says) || !exists(filepath.Join(share, "a.example.com-install.cmd")) {
 			t.Errorf("%s: got exit code %d, want %d and %q:\n%s%s", c.file, code, c.code, c.says, &out, &errs)
 		}

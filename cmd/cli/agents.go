@@ -8,12 +8,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
-	"os/signal"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -57,7 +54,7 @@ func newAgentsListCommand() *cobra.Command {
 	conn := agentsConnectionFlags(flags)
 	metrics := flags.String("metrics", "",
 		"`FILE` also write how many agents each server has for Prometheus' textfile collector, such as agents.prom in its folder")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return conn.list(terminalOf(cmd), *metrics) }
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return conn.list(cmd.Context(), terminalOf(cmd), *metrics) }
 	return cmd
 }
 
@@ -83,7 +80,8 @@ every minute.`,
 		"`FILE` the undo file, which --apply writes first (default agents-undo-TIME.json)")
 	run := applyFlags(flags)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return conn.balance(terminalOf(cmd), run, *file, agents.Options{Exclude: exclude, Sites: sites, KeepApart: apart})
+		opts := agents.Options{Exclude: exclude, Sites: sites, KeepApart: apart}
+		return conn.balance(cmd.Context(), terminalOf(cmd), run, *file, opts)
 	}
 	return cmd
 }
@@ -99,7 +97,7 @@ were changed since are left alone.`,
 	conn := agentsConnectionFlags(flags)
 	run := applyFlags(flags)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return conn.undo(terminalOf(cmd), run, args[0])
+		return conn.undo(cmd.Context(), terminalOf(cmd), run, args[0])
 	}
 	return cmd
 }
@@ -206,12 +204,14 @@ func readText(path string, maxBytes int) ([]byte, error) {
 }
 
 // withClient calls do with a client, and with a context that Ctrl-C cancels.
-func (a *agentsConnection) withClient(t terminal, do func(ctx context.Context, c *agents.Client) error) error {
+func (a *agentsConnection) withClient(
+	ctx context.Context, t terminal, do func(context.Context, *agents.Client) error,
+) error {
 	c, closeClient, err := a.open(t)
 	if err != nil {
 		return err
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := untilInterrupt(ctx)
 	defer stop()
 	return errors.Join(agentsHint(do(ctx, c)), closeClient())
 }
@@ -246,8 +246,8 @@ func loadFailoverServers(ctx context.Context, t terminal, c *agents.Client, all 
 	})
 }
 
-func (a *agentsConnection) list(t terminal, metrics string) error {
-	return a.withClient(t, func(ctx context.Context, c *agents.Client) error {
+func (a *agentsConnection) list(ctx context.Context, t terminal, metrics string) error {
+	return a.withClient(ctx, t, func(ctx context.Context, c *agents.Client) error {
 		servers, all, err := c.Read(ctx)
 		if err == nil && metrics != "" {
 			err = writeAgentCounts(metrics, servers, all)
@@ -308,8 +308,10 @@ func writeAgentCounts(file string, servers []agents.Server, all []agents.Agent) 
 	return prometheus.WriteToTextfile(file, reg)
 }
 
-func (a *agentsConnection) balance(t terminal, apply applyOptions, undoFile string, opts agents.Options) error {
-	return a.withClient(t, func(ctx context.Context, c *agents.Client) error {
+func (a *agentsConnection) balance(
+	ctx context.Context, t terminal, apply applyOptions, undoFile string, opts agents.Options,
+) error {
+	return a.withClient(ctx, t, func(ctx context.Context, c *agents.Client) error {
 		servers, all, err := c.Read(ctx)
 		if err == nil {
 			all, err = loadFailoverServers(ctx, t, c, all)
@@ -326,7 +328,7 @@ func (a *agentsConnection) balance(t terminal, apply applyOptions, undoFile stri
 	})
 }
 
-func (a *agentsConnection) undo(t terminal, apply applyOptions, file string) error {
+func (a *agentsConnection) undo(ctx context.Context, t terminal, apply applyOptions, file string) error {
 	text, err := readText(file, maxUndoBytes)
 	if err != nil {
 		return err
@@ -339,7 +341,7 @@ func (a *agentsConnection) undo(t terminal, apply applyOptions, file string) err
 		}
 	}
 
-	return a.withClient(t, func(ctx context.Context, c *agents.Client) error {
+	return a.withClient(ctx, t, func(ctx context.Context, c *agents.Client) error {
 		all, err := c.Agents(ctx)
 		if err != nil {
 			return err

@@ -31,7 +31,7 @@ The JSON is {"node","path","passphrase","lacks"}; lacks says what the file canno
 	passphraseFile := flags.String("passphrase-file", "",
 		"`FILE` a passphrase of your own, on one line; - is the terminal or standard input")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return backUp(terminalOf(cmd), *nodeFile, args[0], *passphraseFile, *asJSON)
+		return backUp(terminalOf(cmd), nodeFilePath(cmd.Context(), *nodeFile), args[0], *passphraseFile, *asJSON)
 	}
 	return cmd
 }

@@ -83,7 +83,7 @@ written, and copy cluster.crt to the node.`,
 	ca := caFlag(flags)
 	file := certNodeFlag(flags)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return certHint(certRenew(terminalOf(cmd), ca, *file))
+		return certHint(certRenew(terminalOf(cmd), ca, nodeFilePath(cmd.Context(), *file)))
 	}
 	return cmd
 }
@@ -99,14 +99,14 @@ func newCertShowCommand() *cobra.Command {
 	nodeFile := certNodeFlag(flags)
 	asJSON := jsonFlag(flags)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return certHint(certShow(terminalOf(cmd), argText(args), *nodeFile, *asJSON))
+		return certHint(certShow(terminalOf(cmd), argText(args), nodeFilePath(cmd.Context(), *nodeFile), *asJSON))
 	}
 	return cmd
 }
 
 func certNodeFlag(flags *pflag.FlagSet) *string {
 	file := nodeFileFlag(flags)
-	flags.StringVar(file, "node-file", *file, "`FILE` the same as --node")
+	flags.StringVar(file, "node-file", "", "`FILE` the same as --node")
 	return file
 }
 

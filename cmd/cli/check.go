@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"errors"
 
 	"github.com/spf13/cobra"
@@ -52,7 +51,7 @@ The JSON is {"tested", "ok", "errors", "warnings", "notes"}. --alert adds "desti
 		case hasFile && *f != settingsPaths{}:
 			return usageError{errors.New("FILE is tested without a node: to test it with one, name it with --config")}
 		case !hasFile:
-			report := preflight.Check(cmp.Or(f.node, defaultNodeFile()), f.cluster)
+			report := preflight.Check(nodeFilePath(cmd.Context(), f.node), f.cluster)
 			return printCheckReport(t, *asJSON, &report, nil)
 		}
 

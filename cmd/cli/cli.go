@@ -18,17 +18,12 @@ import (
 
 // Run runs the command that args name, and returns the exit code.
 func Run(ctx context.Context, env Env, args []string) int {
-	root := newRootCommand(env)
+	t := terminal{in: env.In, out: env.Out, err: env.Err}
+	root := newRootCommand(t)
 	root.SetArgs(args)
-	cmd, err := root.ExecuteContextC(ctx)
-	return reportError(env, cmd, err)
+	cmd, err := root.ExecuteContextC(context.WithValue(ctx, envKey{}, env))
+	return reportError(t, cmd, err)
 }
-
-// Env holds a command's standard streams.
-type Env = terminal
-
-// ProcessEnv returns the Env of this process.
-func ProcessEnv() Env { return Env{in: os.Stdin, out: os.Stdout, err: os.Stderr} }
 
 // Exit codes, the same for every command.
 const (
@@ -41,7 +36,7 @@ const (
 	exitDiffers     = 3 // config diff --exit-code has found a difference
 )
 
-// terminal holds a command's standard streams. Tests replace them.
+// terminal holds a command's standard streams.
 type terminal struct {
 	in       io.Reader
 	out, err io.Writer

@@ -9,7 +9,7 @@ import (
 // outputOf is all that a command line prints.
 func outputOf(line string) (string, int) {
 	var out strings.Builder
-	code := Run(context.Background(), terminal{strings.NewReader(""), &out, &out}, strings.Fields(line))
+	code := Run(context.Background(), Env{In: strings.NewReader(""), Out: &out, Err: &out}, strings.Fields(line))
 	return out.String(), code
 }
 

@@ -95,12 +95,12 @@ func completeFromNode(query func(context.Context, *client.Client) []string, fixe
 			cert:      value("cert"),
 			key:       value("key"),
 		}
-		node, err := n.connect(terminal{in: strings.NewReader(""), out: io.Discard, err: io.Discard})
+		node, err := n.connect(cmd.Context(), terminal{in: strings.NewReader(""), out: io.Discard, err: io.Discard})
 		if err != nil {
 			return fixed, cobra.ShellCompDirectiveNoFileComp
 		}
 
-		ctx, cancel := context.WithTimeout(context.Background(), completionTimeout)
+		ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
 		defer cancel()
 		return append(query(ctx, node), fixed...), cobra.ShellCompDirectiveNoFileComp
 	}

@@ -63,7 +63,9 @@ destination would no longer receive anything. It does apply an older copy that w
 
 A restart applies the file too, unless it removes a destination or is closer to an earlier version than to the one in
 use. If the edit affects what is sent, the restarted node first waits until SCOM responds.`,
-	}, func(t terminal, n *nodeClient, _ string) error { return reloadConfig(t, n, false) })
+	}, func(ctx context.Context, t terminal, n *nodeClient, _ string) error {
+		return reloadConfig(ctx, t, n, false)
+	})
 }
 
 func newConfigShowCommand() *cobra.Command {
@@ -78,14 +80,14 @@ func newConfigShowCommand() *cobra.Command {
 	versions := flags.Bool("versions", false, "list the versions that are kept, with author and time")
 	out := flags.String("out", "",
 		"`FILE` where to write the settings, instead of standard output; no existing file is overwritten, except the node's own")
-	return readCommand(cmd, func(t terminal, n *nodeClient, _ string) error {
+	return readCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, _ string) error {
 		if *out != "" && (*versions || n.json) {
 			return usageError{errors.New("--out writes the settings themselves: leave out --json and --versions")}
 		}
 		if *versions {
-			return showVersions(t, n)
+			return showVersions(ctx, t, n)
 		}
-		return showConfig(t, n, *version, *out)
+		return showConfig(ctx, t, n, *version, *out)
 	})
 }
 
@@ -96,7 +98,9 @@ func newConfigDiffCommand() *cobra.Command {
 	}
 	exitCode := cmd.Flags().Bool("exit-code", false,
 		"exit with 3 if a key differs; comments, layout and secrets in plain text do not count")
-	return readCommand(cmd, func(t terminal, n *nodeClient, file string) error { return diffConfig(t, n, file, *exitCode) })
+	return readCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, file string) error {
+		return diffConfig(ctx, t, n, file, *exitCode)
+	})
 }
 
 func newConfigApplyCommand() *cobra.Command {
@@ -125,8 +129,8 @@ address and account are the same.`,
 		Example: `  scomconnector config rollback --yes`,
 	}
 	oldSecrets := cmd.Flags().Bool("old-secrets", false, "also undo secret set")
-	return changeCommand(cmd, func(t terminal, n *nodeClient, version string) error {
-		return rollbackConfig(t, n, version, *oldSecrets)
+	return changeCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, version string) error {
+		return rollbackConfig(ctx, t, n, version, *oldSecrets)
 	})
 }
 
@@ -153,24 +157,24 @@ the form of node.json. No running node is needed.`,
 // forcibleSettingsCommand is changeCommand for a command that changes the settings. It adds the
 // flag --force, and rejects a witness.
 func forcibleSettingsCommand(
-	cmd *cobra.Command, do func(t terminal, n *nodeClient, file string, force bool) error,
+	cmd *cobra.Command, do func(ctx context.Context, t terminal, n *nodeClient, file string, force bool) error,
 ) *cobra.Command {
 	force := cmd.Flags().Bool("force", false,
 		"apply even if a new secret or group is rejected, a destination would get nothing, or a Critical alert no pager")
-	return changeCommand(cmd, func(t terminal, n *nodeClient, file string) error {
-		if err := n.rejectWitness(); err != nil {
+	return changeCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, file string) error {
+		if err := n.rejectWitness(ctx); err != nil {
 			return err
 		}
-		return do(t, n, file, *force)
+		return do(ctx, t, n, file, *force)
 	})
 }
 
-func showConfig(t terminal, n *nodeClient, typed, out string) error {
+func showConfig(ctx context.Context, t terminal, n *nodeClient, typed, out string) error {
 	version, err := parseSettingsVersion(typed)
 	if err != nil {
 		return err
 	}
-	stored, err := n.Settings(context.Background(), version)
+	stored, err := n.Settings(ctx, version)
 	if err != nil {
 		return err
 	}
@@ -222,8 +226,8 @@ func parseSettingsVersion(typed string) (uint64, error) {
 	return n, nil
 }
 
-func showVersions(t terminal, n *nodeClient) error {
-	all, err := n.SettingsVersions(context.Background())
+func showVersions(ctx context.Context, t terminal, n *nodeClient) error {
+	all, err := n.SettingsVersions(ctx)
 	if err != nil {
 		return err
 	}
@@ -237,23 +241,23 @@ func showVersions(t terminal, n *nodeClient) error {
 	return w.Flush()
 }
 
-func diffConfig(t terminal, n *nodeClient, file string, exitCode bool) error {
-	p, err := newChangeFromFile(n, file)
+func diffConfig(ctx context.Context, t terminal, n *nodeClient, file string, exitCode bool) error {
+	p, err := newChangeFromFile(ctx, n, file)
 	if err != nil {
 		return err
 	}
-	if err := p.keepReplacedSecrets(); err != nil {
+	if err := p.keepReplacedSecrets(ctx); err != nil {
 		return err
 	}
-	if err := p.validate(t, "config apply would refuse it"); err != nil {
+	if err := p.validate(ctx, t, "config apply would refuse it"); err != nil {
 		return err
 	}
 	// With only the read token, the preview is empty.
-	if preview, _ := n.PreviewSettings(context.Background(), p.text, 0); len(preview.Faults) > 0 {
+	if preview, _ := n.PreviewSettings(ctx, p.text, 0); len(preview.Faults) > 0 {
 		return fmt.Errorf("config apply would refuse it:\n%s", strings.Join(preview.Faults, "\n"))
 	}
 
-	defer p.printWarnings(t)
+	defer p.printWarnings(ctx, t)
 	if n.json {
 		err = printJSON(t, struct {
 			Version uint64 `json:"version"`
@@ -261,7 +265,7 @@ func diffConfig(t terminal, n *nodeClient, file string, exitCode bool) error {
 		}{p.current.Version, p.diff})
 	} else {
 		p.printDiff(t)
-		_, _ = p.previewDelivery(t) // only the start of a node gets an error
+		_, _ = p.previewDelivery(ctx, t) // only the start of a node gets an error
 	}
 
 	// No node reveals a secret in plain text, so a file that has one would always seem to differ.
@@ -275,15 +279,15 @@ func diffConfig(t terminal, n *nodeClient, file string, exitCode bool) error {
 // errSettingsDiffer makes the process exit with exitDiffers, after the difference was printed.
 var errSettingsDiffer = errors.New("the settings differ")
 
-func applyConfig(t terminal, n *nodeClient, file string, force bool) error {
-	p, err := newChangeFromFile(n, file)
+func applyConfig(ctx context.Context, t terminal, n *nodeClient, file string, force bool) error {
+	p, err := newChangeFromFile(ctx, n, file)
 	if err != nil {
 		return err
 	}
-	if err := p.keepReplacedSecrets(); err != nil {
+	if err := p.keepReplacedSecrets(ctx); err != nil {
 		return err
 	}
 	p.force = force
 	p.testsServers = true
-	return p.apply(t)
+	return p.apply(ctx, t)
 }

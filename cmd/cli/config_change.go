@@ -46,7 +46,7 @@ type settingsChange struct {
 }
 
 // newChangeFromFile reads new settings from file, and compares them with the settings in use.
-func newChangeFromFile(n *nodeClient, file string) (*settingsChange, error) {
+func newChangeFromFile(ctx context.Context, n *nodeClient, file string) (*settingsChange, error) {
 	text, err := settings.ReadBounded(file, settings.MaxFileBytes)
 	if err != nil {
 		return nil, hintedError{
@@ -54,12 +54,12 @@ func newChangeFromFile(n *nodeClient, file string) (*settingsChange, error) {
 			hint: "scomconnector config show --out FILE writes the settings in use to a file, which you can edit and apply",
 		}
 	}
-	return newChangeFromText(n, file, text)
+	return newChangeFromText(ctx, n, file, text)
 }
 
-func newChangeFromText(n *nodeClient, file string, text []byte) (p *settingsChange, err error) {
+func newChangeFromText(ctx context.Context, n *nodeClient, file string, text []byte) (p *settingsChange, err error) {
 	p = &settingsChange{node: n, name: file, text: settings.AsUTF8(text)}
-	p.current, err = n.Settings(context.Background(), 0)
+	p.current, err = n.Settings(ctx, 0)
 	if isNotFound(err) {
 		err = nil // the cluster has no settings yet
 	}
@@ -73,16 +73,16 @@ func newChangeFromText(n *nodeClient, file string, text []byte) (p *settingsChan
 	}
 	p.shortened = settings.IsShortened(p.text)
 	p.text = settings.Unmasked(p.text, []byte(p.current.Text)) // a masked secret is not a change
-	return p, p.computeDiff()
+	return p, p.computeDiff(ctx)
 }
 
 // keepReplacedSecrets keeps a file from undoing "secret set". It queries the node, because only a
 // node can compare plain: secrets.
-func (p *settingsChange) keepReplacedSecrets() error {
+func (p *settingsChange) keepReplacedSecrets(ctx context.Context) error {
 	if p.current.Shortened || !strings.Contains(p.current.Text, "sealed:") { // Shortened means no operator token
 		return nil
 	}
-	preview, err := p.node.PreviewSettings(context.Background(), p.text, 0)
+	preview, err := p.node.PreviewSettings(ctx, p.text, 0)
 	if err != nil {
 		return err
 	}
@@ -112,13 +112,13 @@ func (p *settingsChange) keepReplacedSecrets() error {
 	if len(notes) == 0 {
 		return nil
 	}
-	err = p.computeDiff()
+	err = p.computeDiff(ctx)
 	p.diff.Notes = append(p.diff.Notes, notes...)
 	return err
 }
 
 // computeDiff sets p.diff to the difference between the settings in use and the new text.
-func (p *settingsChange) computeDiff() error {
+func (p *settingsChange) computeDiff(ctx context.Context) error {
 	d, err := settings.Diff([]byte(p.current.Text), p.comparableText())
 	if err != nil {
 		return hintedError{err: p.relabelError(err), hint: "nothing was changed; correct this line and try again"}
@@ -129,7 +129,7 @@ func (p *settingsChange) computeDiff() error {
 	p.diff = d
 	if p.current.Version > 0 && p.changesKey([]string{"Destinations", "MoogServers"}) {
 		// Empty with only the read token.
-		preview, _ := p.node.PreviewSettings(context.Background(), p.text, p.rollbackVersion)
+		preview, _ := p.node.PreviewSettings(ctx, p.text, p.rollbackVersion)
 		p.diff.Notes = slices.Insert(d.Notes, 0, preview.Notes...)
 	}
 	return nil
@@ -137,7 +137,7 @@ func (p *settingsChange) computeDiff() error {
 
 // validate returns the errors for which the nodes would reject the text, as far as they can be
 // found locally. An invalid value that a stored version has too causes only a warning.
-func (p *settingsChange) validate(t terminal, errorPrefix string) error {
+func (p *settingsChange) validate(ctx context.Context, t terminal, errorPrefix string) error {
 	parsed, faults := settings.ParseCluster(settings.ClusterFileName, settings.WithDummySecrets(p.text),
 		settings.Options{})
 	if len(faults) == 0 {
@@ -145,7 +145,7 @@ func (p *settingsChange) validate(t terminal, errorPrefix string) error {
 	}
 
 	unchanged := parsed.UnchangedInvalidValues(func() []state.ConfigVersion {
-		return preflight.FetchHistory(context.Background(), p.node.Client)
+		return preflight.FetchHistory(ctx, p.node.Client)
 	})
 	for _, f := range parsed.InvalidValues() {
 		switch excused := slices.Contains(unchanged, f); {
@@ -239,14 +239,14 @@ var (
 )
 
 // apply validates and previews the change, asks for confirmation, and applies it on all nodes.
-func (p *settingsChange) apply(t terminal) error {
-	if err := p.validate(t, "the settings are not usable"); err != nil {
+func (p *settingsChange) apply(ctx context.Context, t terminal) error {
+	if err := p.validate(ctx, t, "the settings are not usable"); err != nil {
 		return err
 	}
 	if !p.node.json {
 		p.printDiff(t)
 	}
-	simulated, err := p.previewDelivery(t)
+	simulated, err := p.previewDelivery(ctx, t)
 	if err != nil {
 		return err
 	}
@@ -254,7 +254,7 @@ func (p *settingsChange) apply(t terminal) error {
 	if !p.force {
 		loss = lossIn(simulated)
 	}
-	p.printWarnings(t)
+	p.printWarnings(ctx, t)
 	if loss != nil && p.node.yes {
 		return hintedError{err: loss, hint: "correct the Filter, or repeat with --force"}
 	}
@@ -269,7 +269,7 @@ func (p *settingsChange) apply(t terminal) error {
 		return err
 	}
 
-	applied, err := p.testAndApply(t)
+	applied, err := p.testAndApply(ctx, t)
 	if err != nil {
 		if hinted, ok := errors.AsType[hintedError](withHint(err)); ok {
 			return hintedError{err: p.relabelError(err), hint: hinted.hint}

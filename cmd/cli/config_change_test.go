@@ -21,7 +21,7 @@ func TestANoteSaysThatAReplacedSecretFileIsNotRead(t *testing.T) {
 		current: v1.Settings{Text: `{"AuthTokenCode": "sealed:x"}`},
 		text:    []byte(`{"AuthTokenCode": "file:key"}`),
 	}
-	err := change.keepReplacedSecrets()
+	err := change.keepReplacedSecrets(t.Context())
 	notes := strings.Join(change.diff.Notes, "\n")
 	if err != nil || !strings.Contains(notes, "file:key is no longer read") || !strings.Contains(notes, "config edit") {
 		t.Errorf("got the notes %q and %v", notes, err)

@@ -40,8 +40,8 @@ func newDraft(base uint64, text []byte) (draft, error) {
 }
 
 // openDraft resumes the edit in file. Without a file it starts one from the settings in use.
-func openDraft(n *nodeClient, file string) (draft, error) {
-	current, err := n.Settings(context.Background(), 0)
+func openDraft(ctx context.Context, n *nodeClient, file string) (draft, error) {
+	current, err := n.Settings(ctx, 0)
 	if err != nil {
 		return draft{}, err
 	}
@@ -65,7 +65,7 @@ func openDraft(n *nodeClient, file string) (draft, error) {
 
 // editConfig opens the settings in an editor until they are applied or the user gives up. An edit
 // that was not applied is kept.
-func editConfig(t terminal, n *nodeClient, file string, force bool) error {
+func editConfig(ctx context.Context, t terminal, n *nodeClient, file string, force bool) error {
 	editor := strings.TrimSpace(cmp.Or(os.Getenv("VISUAL"), os.Getenv("EDITOR")))
 	if editor == "" && t.canPrompt() {
 		editor = usualEditor()
@@ -77,13 +77,13 @@ func editConfig(t terminal, n *nodeClient, file string, force bool) error {
 		}
 	}
 
-	pending, err := openDraft(n, file)
+	pending, err := openDraft(ctx, n, file)
 	if err != nil {
 		return err
 	}
 	for {
 		if err = pending.edit(t, n, editor); err == nil {
-			err = pending.apply(t, n, force)
+			err = pending.apply(ctx, t, n, force)
 		}
 		if err == nil {
 			pending.remove(t)
@@ -136,12 +136,12 @@ func (d draft) edit(t terminal, n *nodeClient, editor string) error {
 	return nil
 }
 
-func (d draft) apply(t terminal, n *nodeClient, force bool) error {
-	change, err := newChangeFromFile(n, d.path)
+func (d draft) apply(ctx context.Context, t terminal, n *nodeClient, force bool) error {
+	change, err := newChangeFromFile(ctx, n, d.path)
 	if err != nil {
 		return err
 	}
-	base, err := n.Settings(context.Background(), d.base)
+	base, err := n.Settings(ctx, d.base)
 	if err != nil {
 		return hintedError{
 			err:  err,
@@ -157,7 +157,7 @@ func (d draft) apply(t terminal, n *nodeClient, force bool) error {
 	}
 	change.force = force
 	change.testsServers = true
-	return change.apply(t)
+	return change.apply(ctx, t)
 }
 
 // checkConcurrentChanges returns an error if the new text would undo a change that somebody else

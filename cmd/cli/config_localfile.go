@@ -16,10 +16,10 @@ import (
 // applySettings applies the text on all nodes. Without --url, it also tries to update the local
 // node's settings file, because a later reload must start from the settings in use. A file that
 // holds an unapplied edit is left unchanged.
-func (n *nodeClient) applySettings(
+func (n *nodeClient) applySettings(ctx context.Context,
 	t terminal, text []byte, expectedVersion, rollbackVersion uint64,
 ) (v1.SettingsApplied, error) {
-	applied, err := n.ApplySettings(context.Background(), text, expectedVersion, rollbackVersion)
+	applied, err := n.ApplySettings(ctx, text, expectedVersion, rollbackVersion)
 	if err != nil || n.localNode == nil {
 		return applied, err
 	}

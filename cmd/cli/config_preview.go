@@ -35,7 +35,7 @@ func changesKey(diff settings.Difference, prefixes []string) bool {
 // change can affect delivery. The result is zero if the simulation is skipped or fails, and for a
 // removal, whose losses are intended. The error is daemon.ErrAwaitsSCOM, for a node that has just
 // started.
-func (p *settingsChange) previewDelivery(t terminal) (v1.Simulation, error) {
+func (p *settingsChange) previewDelivery(ctx context.Context, t terminal) (v1.Simulation, error) {
 	// Masking does not hide the addresses.
 	inUse, _ := settings.ParseCluster("", []byte(p.current.Text), settings.Options{})
 	next, _ := settings.ParseCluster("", settings.Masked(p.text), settings.Options{})
@@ -52,13 +52,13 @@ func (p *settingsChange) previewDelivery(t terminal) (v1.Simulation, error) {
 		return v1.Simulation{}, nil
 	}
 
-	result, err := p.simulate()
+	result, err := p.simulate(ctx)
 	if errors.Is(err, daemon.ErrAwaitsSCOM) {
 		return v1.Simulation{}, err
 	}
 	if err != nil {
 		if !p.node.json {
-			printNewWindows(t.out, inUse.MuteWindows, next.MuteWindows, nil)
+			printNewWindows(ctx, t.out, inUse.MuteWindows, next.MuteWindows, nil)
 			fmt.Fprintln(t.out, "No preview:", v1.OneLine(err.Error()))
 		}
 		return v1.Simulation{}, nil
@@ -76,7 +76,7 @@ func (p *settingsChange) previewDelivery(t terminal) (v1.Simulation, error) {
 		})
 	}
 	if !p.node.json {
-		printNewWindows(t.out, inUse.MuteWindows, next.MuteWindows, p.node.PreviewMute)
+		printNewWindows(ctx, t.out, inUse.MuteWindows, next.MuteWindows, p.node.PreviewMute)
 		printEffects(t, result)
 		if result.Tried > 0 || result.Events != nil {
 			printSimulation(t, result, p.name, false)
@@ -100,10 +100,10 @@ var scomKeyPrefixes = []string{
 const simulateAtStartTimeout = 20 * time.Second
 
 // simulate has the leader simulate the change.
-func (p *settingsChange) simulate() (v1.Simulation, error) {
+func (p *settingsChange) simulate(ctx context.Context) (v1.Simulation, error) {
 	deadline := time.Now().Add(simulateAtStartTimeout)
 	for {
-		result, err := p.node.Simulate(context.Background(), p.text, v1.SimulateQuery{})
+		result, err := p.node.Simulate(ctx, p.text, v1.SimulateQuery{})
 		apiErr, responded := errors.AsType[*client.Error](err)
 		isInvalid := responded && (apiErr.Code/100 == 4 || apiErr.Cause == v1.CauseInvalidSettings)
 		switch {

@@ -23,13 +23,13 @@ import (
 // reloadConfig applies the edited file of this machine's node without confirmation. Unlike config
 // apply, it tests no servers, and rejects a file that is not based on the settings in use.
 // atStart is set if the node has just started.
-func reloadConfig(t terminal, n *nodeClient, atStart bool) error {
+func reloadConfig(ctx context.Context, t terminal, n *nodeClient, atStart bool) error {
 	if n.localNode == nil {
 		return usageError{errors.New(
 			"config reload is for this machine's node: name its node.json with --node, and leave out --url")}
 	}
 	warnIfRestartNeeded(t, n.localNode)
-	status, err := waitForStartup(n)
+	status, err := waitForStartup(ctx, n)
 	if err != nil {
 		return err
 	}
@@ -43,7 +43,7 @@ func reloadConfig(t terminal, n *nodeClient, atStart bool) error {
 		return err
 	}
 	file := active.FilePath(n.localNode)
-	change, err := newChangeFromFile(n, file)
+	change, err := newChangeFromFile(ctx, n, file)
 	state, _ := active.CompareFile(n.localNode)
 	const editHint = "scomconnector config edit changes the settings in use"
 	switch {
@@ -68,7 +68,7 @@ func reloadConfig(t terminal, n *nodeClient, atStart bool) error {
 	if removed := change.removedDestination(); atStart && removed != "" {
 		return fmt.Errorf("nothing was changed: it removes the destination %s, which only config reload may do", removed)
 	}
-	if err := change.keepReplacedSecrets(); err != nil {
+	if err := change.keepReplacedSecrets(ctx); err != nil {
 		return err
 	}
 	n.yes = true
@@ -77,7 +77,7 @@ func reloadConfig(t terminal, n *nodeClient, atStart bool) error {
 	exact, _ := settings.Diff(active.Text, settings.Unmasked(change.text, active.Text)) // apply reports invalid JSON
 	change.mayRepairSCOM = changesKey(exact, scomKeyPrefixes)
 	change.outputIsLogged = !isTerminal(t.out) // as with systemctl reload and SIGHUP
-	err = change.apply(t)
+	err = change.apply(ctx, t)
 	for _, loss := range []error{errSendsNothing, errNoPager} {
 		if errors.Is(err, loss) {
 			return hintedError{err: loss, hint: "correct the Filter; if it is meant, use scomconnector config apply --force " + file}
@@ -111,11 +111,11 @@ const startupTimeout = 10 * time.Second
 
 // waitForStartup returns the node's status once the node has a leader and settings, or after
 // startupTimeout.
-func waitForStartup(n *nodeClient) (v1.Status, error) {
-	wait, cancel := context.WithTimeout(context.Background(), startupTimeout)
+func waitForStartup(ctx context.Context, n *nodeClient) (v1.Status, error) {
+	wait, cancel := context.WithTimeout(ctx, startupTimeout)
 	defer cancel()
 	for {
-		s, err := n.Status(context.Background())
+		s, err := n.Status(ctx)
 		if err != nil {
 			return s, err
 		}
@@ -139,7 +139,7 @@ func reloadOnSignal(ctx context.Context, signals <-chan os.Signal, local *settin
 		case <-ctx.Done():
 			return
 		case <-signals:
-			_ = reloadOwnFile(local, log, false) // the error is logged
+			_ = reloadOwnFile(ctx, local, log, false) // the error is logged
 		}
 	}
 }
@@ -147,17 +147,17 @@ func reloadOnSignal(ctx context.Context, signals <-chan os.Signal, local *settin
 // reloadOwnFile reloads the settings from within the node, at its start or for SIGHUP, and logs the
 // result. It uses the node's API like an operator, so that a reload passes the same checks and
 // appears in the audit log.
-func reloadOwnFile(local *settings.Node, log hclog.Logger, atStart bool) error {
+func reloadOwnFile(ctx context.Context, local *settings.Node, log hclog.Logger, atStart bool) error {
 	var out, warnings strings.Builder
 	n := &nodeClient{}
 	var err error
-	n.Client, err = n.localClient(local, "")
+	n.Client, err = n.localClient(ctx, local, "")
 	if err == nil {
 		n.Name = "SIGHUP"
 		if atStart {
 			n.Name = "start of " + local.NodeID
 		}
-		err = withHint(reloadConfig(terminal{in: strings.NewReader(""), out: &out, err: &warnings}, n, atStart))
+		err = withHint(reloadConfig(ctx, terminal{in: strings.NewReader(""), out: &out, err: &warnings}, n, atStart))
 	}
 
 	if errors.Is(err, daemon.ErrAwaitsSCOM) { // the node logs this once, and tries again

@@ -9,21 +9,21 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-func rollbackConfig(t terminal, n *nodeClient, typed string, oldSecrets bool) error {
+func rollbackConfig(ctx context.Context, t terminal, n *nodeClient, typed string, oldSecrets bool) error {
 	from, err := parseSettingsVersion(typed)
 	if err != nil {
 		return err
 	}
-	if err := n.rejectWitness(); err != nil {
+	if err := n.rejectWitness(ctx); err != nil {
 		return err
 	}
 
 	p := &settingsChange{node: n, rollbackVersion: from, force: true}
-	if err := p.loadRollback(context.Background()); err != nil {
+	if err := p.loadRollback(ctx); err != nil {
 		return err
 	}
 	if !oldSecrets {
-		if err := p.keepSecrets(t); err != nil {
+		if err := p.keepSecrets(ctx, t); err != nil {
 			return err
 		}
 	}
@@ -31,7 +31,7 @@ func rollbackConfig(t terminal, n *nodeClient, typed string, oldSecrets bool) er
 	if string(p.text) == p.current.Text && !settings.HasMaskedText(p.text) {
 		return p.nothingToUndoError()
 	}
-	return p.apply(t)
+	return p.apply(ctx, t)
 }
 
 // loadRollback fetches the settings in use and the version to restore, which is by default the
@@ -74,7 +74,7 @@ func (p *settingsChange) loadRollback(ctx context.Context) error {
 			p.replacedAt = stored.At
 		}
 	}
-	return p.computeDiff()
+	return p.computeDiff(ctx)
 }
 
 func (p *settingsChange) nothingToUndoError() error {
@@ -94,7 +94,7 @@ func (p *settingsChange) nothingToUndoError() error {
 
 // keepSecrets makes a rollback keep the secrets that "secret set" has changed since the old
 // version. It warns about each secret that cannot be kept.
-func (p *settingsChange) keepSecrets(t terminal) error {
+func (p *settingsChange) keepSecrets(ctx context.Context, t terminal) error {
 	rollback := settings.RollBackSecrets(append([][]byte{[]byte(p.current.Text)}, p.earlierTexts...))
 	notes := t.out
 	if p.node.json {
@@ -121,5 +121,5 @@ func (p *settingsChange) keepSecrets(t terminal) error {
 	p.keptSecrets = true
 	p.name += " with the new secrets"
 	p.text = settings.WithSecrets(p.text, rollback.Kept)
-	return p.computeDiff()
+	return p.computeDiff(ctx)
 }

@@ -17,8 +17,8 @@ var serverKeyPrefixes = []string{"ScomServers", "WinAuthOverride", "MoogServers"
 
 // testServers makes the leader test the new addresses and secrets, and prints the results. The test
 // sends secrets to those addresses, so call it only after the user has confirmed the change.
-func (n *nodeClient) testServers(t terminal, text []byte, force bool) ([]v1.ServerTest, error) {
-	results, err := n.TestSettings(context.Background(), text)
+func (n *nodeClient) testServers(ctx context.Context, t terminal, text []byte, force bool) ([]v1.ServerTest, error) {
+	results, err := n.TestSettings(ctx, text)
 	switch apiErr, failed := errors.AsType[*client.Error](err); {
 	case !failed:
 	case apiErr.Code/100 == 4:
@@ -62,9 +62,9 @@ type testedChange struct {
 	Tests []v1.ServerTest `json:"tests,omitempty"`
 }
 
-func (p *settingsChange) testAndApply(t terminal) (result testedChange, err error) {
+func (p *settingsChange) testAndApply(ctx context.Context, t terminal) (result testedChange, err error) {
 	if p.testsServers && p.changesKey(serverKeyPrefixes) {
-		result.Tests, err = p.node.testServers(t, p.text, p.force)
+		result.Tests, err = p.node.testServers(ctx, t, p.text, p.force)
 		if err != nil {
 			return result, err
 		}
@@ -74,7 +74,7 @@ func (p *settingsChange) testAndApply(t terminal) (result testedChange, err erro
 			return result, err
 		}
 	}
-	result.SettingsApplied, err = p.node.applySettings(t, p.text, p.current.Version, p.rollbackVersion)
+	result.SettingsApplied, err = p.node.applySettings(ctx, t, p.text, p.current.Version, p.rollbackVersion)
 	p.warnOnce(t, result.Warnings...)
 	return result, err
 }

@@ -31,7 +31,7 @@ func TestAPersonIsAskedAgainAfterAFailedTest(t *testing.T) {
 			}))
 			defer leader.Close()
 			n := &nodeClient{Client: client.New(leader.URL, ""), yes: c.yes}
-			_, err := n.testServers(terminal{in: strings.NewReader(c.answer), out: io.Discard, err: io.Discard}, []byte("{}"), c.force)
+			_, err := n.testServers(t.Context(), terminal{in: strings.NewReader(c.answer), out: io.Discard, err: io.Discard}, []byte("{}"), c.force)
 			if (err == nil) != c.goesOn {
 				t.Errorf("got %v; want the change to go on: %v", err, c.goesOn)
 			}

@@ -13,17 +13,17 @@ import (
 
 // rejectWitness returns an error if the node is a witness. The node would reject the change too,
 // but only after the user has edited the settings or typed a secret.
-func (n *nodeClient) rejectWitness() error {
-	if s, err := n.Status(context.Background()); err == nil && s.Role == string(cluster.Witness) {
+func (n *nodeClient) rejectWitness(ctx context.Context) error {
+	if s, err := n.Status(ctx); err == nil && s.Role == string(cluster.Witness) {
 		return hintedError{err: cluster.ErrWitnessSettings, hint: "nothing was changed; run this command there"}
 	}
 	return nil
 }
 
 // previewAndWarn returns the node's preview of a settings text, and prints its warnings.
-func (n *nodeClient) previewAndWarn(t terminal, text []byte) v1.SettingsPreview {
+func (n *nodeClient) previewAndWarn(ctx context.Context, t terminal, text []byte) v1.SettingsPreview {
 	// Ignore errors. The command's own request reports them.
-	preview, _ := n.PreviewSettings(context.Background(), text, 0)
+	preview, _ := n.PreviewSettings(ctx, text, 0)
 	for _, w := range preview.Warnings {
 		fmt.Fprintln(t.err, "warning:", v1.OneLine(w))
 	}
@@ -42,20 +42,20 @@ func (p *settingsChange) warnOnce(t terminal, warnings ...string) {
 
 // printWarnings prints the change's warnings. Call it at the end of the preview, so that they
 // appear next to the confirmation prompt.
-func (p *settingsChange) printWarnings(t terminal) {
+func (p *settingsChange) printWarnings(ctx context.Context, t terminal) {
 	if p.shortened {
 		p.warnOnce(t, settings.ShortenedWarning)
 	}
 	if p.rollbackVersion > 0 || p.changesKey(serverKeyPrefixes) {
-		p.warnOnce(t, p.newReceiverWarnings()...)
+		p.warnOnce(t, p.newReceiverWarnings(ctx)...)
 	}
 }
 
 // newReceiverWarnings returns warnings about existing secrets that the change would send to other
 // hosts or proxies. It queries the node, which can compare the actual secrets. With only the read
 // token, it compares the references to the secrets, and treats all plain: secrets as equal.
-func (p *settingsChange) newReceiverWarnings() (warnings []string) {
-	if preview, err := p.node.PreviewSettings(context.Background(), p.text, p.rollbackVersion); err == nil {
+func (p *settingsChange) newReceiverWarnings(ctx context.Context) (warnings []string) {
+	if preview, err := p.node.PreviewSettings(ctx, p.text, p.rollbackVersion); err == nil {
 		return preview.Warnings
 	}
 	parse := func(text []byte) *settings.Cluster {

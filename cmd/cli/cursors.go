@@ -45,13 +45,13 @@ A rewind begins OverlapSeconds before --to.`,
 		Example: `  scomconnector cursors rewind --to 6h`,
 	}
 	to := cmd.Flags().String("to", "", "`TIME` "+typedtime.PastForms)
-	return changeCommand(cmd, func(t terminal, n *nodeClient, pipeline string) error {
-		return rewindCursor(t, n, pipeline, *to)
+	return changeCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, pipeline string) error {
+		return rewindCursor(ctx, t, n, pipeline, *to)
 	})
 }
 
-func showCursors(t terminal, n *nodeClient, _ string) error {
-	list, err := n.Cursors(context.Background(), time.Time{})
+func showCursors(ctx context.Context, t terminal, n *nodeClient, _ string) error {
+	list, err := n.Cursors(ctx, time.Time{})
 	if err != nil {
 		return err
 	}
@@ -70,16 +70,16 @@ func showCursors(t terminal, n *nodeClient, _ string) error {
 	return w.Flush()
 }
 
-func rewindCursor(t terminal, n *nodeClient, pipeline, typed string) error {
+func rewindCursor(ctx context.Context, t terminal, n *nodeClient, pipeline, typed string) error {
 	to, err := parseRewindTime(typed, time.Now())
 	if err != nil {
 		return err
 	}
 	order := url.Values{"pipeline": {pipeline}, "to": {to.Format(time.RFC3339Nano)}}
-	if err := n.confirmPlan(t, "rewind", order, "Rewind now?"); err != nil {
+	if err := n.confirmPlan(ctx, t, "rewind", order, "Rewind now?"); err != nil {
 		return err
 	}
-	rewound, err := n.Rewind(context.Background(), v1.RewindOrder{Pipeline: pipeline, To: to})
+	rewound, err := n.Rewind(ctx, v1.RewindOrder{Pipeline: pipeline, To: to})
 	if err != nil {
 		return err
 	}

@@ -91,12 +91,12 @@ that is removed at the end. Ctrl-C stops the demo.`,
 		}
 		return nil
 	})
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return runDemo(terminalOf(cmd), opts) }
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return runDemo(cmd.Context(), terminalOf(cmd), opts) }
 	return cmd
 }
 
-func runDemo(t terminal, opts demoOptions) error {
-	ctx, stop := untilSignal(context.Background(), hclog.NewNullLogger(), os.Interrupt, syscall.SIGTERM)
+func runDemo(ctx context.Context, t terminal, opts demoOptions) error {
+	ctx, stop := untilSignal(ctx, hclog.NewNullLogger(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if opts.duration > 0 {
 		var cancel context.CancelFunc

@@ -30,8 +30,8 @@ config edit changes one.`,
 	return withDefaultSubcommand(cmd, "list")
 }
 
-func listDestinations(t terminal, n *nodeClient, _ string) error {
-	s, err := n.Status(context.Background())
+func listDestinations(ctx context.Context, t terminal, n *nodeClient, _ string) error {
+	s, err := n.Status(ctx)
 	if err != nil {
 		return err
 	}

@@ -64,7 +64,7 @@ type destinationAdder struct {
 	stdinUsed  bool                   // a secret has been read from standard input
 }
 
-func (a *destinationAdder) run(t terminal, n *nodeClient, typ string, force bool) error {
+func (a *destinationAdder) run(ctx context.Context, t terminal, n *nodeClient, typ string, force bool) error {
 	typ = strings.ToLower(typ)
 	if typ == "moogsoft" { // the name that init uses for this type
 		typ = settings.TypeLAM
@@ -77,7 +77,7 @@ func (a *destinationAdder) run(t terminal, n *nodeClient, typ string, force bool
 			"a LAM with a Filter of its own needs entries in both MoogServers and Destinations: use config edit")}
 	}
 
-	current, err := n.Settings(context.Background(), 0)
+	current, err := n.Settings(ctx, 0)
 	if err != nil {
 		return err
 	}
@@ -96,10 +96,10 @@ func (a *destinationAdder) run(t terminal, n *nodeClient, typ string, force bool
 	a.values = lists.Map(a.values, a.entry.SpellAssignment)
 	a.secrets = lists.Map(a.secrets, a.entry.SpellAssignment)
 	a.warnOfRepeatedKeys(t, typ)
-	if err := a.applyFlags(t, n); err != nil {
+	if err := a.applyFlags(ctx, t, n); err != nil {
 		return err
 	}
-	if err := a.promptForMissingKeys(t, n, typ); err != nil {
+	if err := a.promptForMissingKeys(ctx, t, n, typ); err != nil {
 		return err
 	}
 	if !a.offerCatchAll(t, n, name) { // an outage of SCOM belongs to no team
@@ -115,13 +115,13 @@ func (a *destinationAdder) run(t terminal, n *nodeClient, typ string, force bool
 		testsServers: true,
 		generated:    true,
 	}
-	if err := change.computeDiff(); err != nil {
+	if err := change.computeDiff(ctx); err != nil {
 		return err
 	}
 	if a.entry.ShowsTests() {
-		change.finalTest = func() error { return a.offerTestMessage(t, n, force) }
+		change.finalTest = func() error { return a.offerTestMessage(ctx, t, n, force) }
 	}
-	err = change.apply(t)
+	err = change.apply(ctx, t)
 	if err != nil && adviceToSetSecret.MatchString(err.Error()) {
 		return hintedError{
 			err: errors.New(rewriteSecretAdvice(err)),
@@ -145,7 +145,7 @@ func rewriteSecretAdvice(err error) string {
 
 // applyFlags copies --address, --set and --secret into the entry. Its own errors quote no values,
 // because a secret may have been given in the wrong place.
-func (a *destinationAdder) applyFlags(t terminal, n *nodeClient) error {
+func (a *destinationAdder) applyFlags(ctx context.Context, t terminal, n *nodeClient) error {
 	if a.address != "" {
 		a.entry.Set(a.entry.AddressKey, a.address)
 	}
@@ -182,7 +182,7 @@ func (a *destinationAdder) applyFlags(t terminal, n *nodeClient) error {
 			source.in = strings.NewReader(string(content))
 		}
 		if err := a.promptUntilValid(source, key, func() error {
-			return a.readAndSealSecret(source, n, key, file != "")
+			return a.readAndSealSecret(ctx, source, n, key, file != "")
 		}); err != nil {
 			return err
 		}
@@ -190,7 +190,7 @@ func (a *destinationAdder) applyFlags(t terminal, n *nodeClient) error {
 	return nil
 }
 
-func (a *destinationAdder) promptForMissingKeys(t terminal, n *nodeClient, typ string) error {
+func (a *destinationAdder) promptForMissingKeys(ctx context.Context, t terminal, n *nodeClient, typ string) error {
 	product := settings.ProductName(typ)
 	syncBack := "Shall SCOM follow when people resolve or acknowledge in " + product +
 		", and get the incident's number? That needs read access there."
@@ -202,7 +202,7 @@ func (a *destinationAdder) promptForMissingKeys(t terminal, n *nodeClient, typ s
 		if hint := a.entry.Hint(key); hint != "" && isTerminal(t.in) {
 			fmt.Fprintln(t.err, hint)
 		}
-		if err := a.promptUntilValid(t, key, func() error { return a.promptForKey(t, n, key, accepted) }); err != nil {
+		if err := a.promptUntilValid(t, key, func() error { return a.promptForKey(ctx, t, n, key, accepted) }); err != nil {
 			return err
 		}
 	}
@@ -257,9 +257,9 @@ func (a *destinationAdder) promptUntilValid(t terminal, key string, prompt func(
 	}
 }
 
-func (a *destinationAdder) promptForKey(t terminal, n *nodeClient, key, accepted string) error {
+func (a *destinationAdder) promptForKey(ctx context.Context, t terminal, n *nodeClient, key, accepted string) error {
 	if a.entry.IsSecret(key) {
-		return a.readAndSealSecret(t, n, key, false)
+		return a.readAndSealSecret(ctx, t, n, key, false)
 	}
 	for line := bufio.NewScanner(t.in); t.canPrompt(); {
 		fmt.Fprintf(t.err, "Enter the %s (%s): ", a.entry.Label(key), accepted)
@@ -280,9 +280,11 @@ func (a *destinationAdder) promptForKey(t terminal, n *nodeClient, key, accepted
 	}
 }
 
-func (a *destinationAdder) readAndSealSecret(t terminal, n *nodeClient, key string, fromFile bool) (err error) {
+func (a *destinationAdder) readAndSealSecret(
+	ctx context.Context, t terminal, n *nodeClient, key string, fromFile bool,
+) (err error) {
 	if a.recipients == nil {
-		a.recipients, _, err = fetchRecipients(t, n)
+		a.recipients, _, err = fetchRecipients(ctx, t, n)
 		if err != nil {
 			return err
 		}
@@ -346,14 +348,14 @@ func (a *destinationAdder) offerToDisableAlarms(t terminal, n *nodeClient, name 
 
 // offerTestMessage offers to post a test message to a chat. It runs before the change is applied,
 // because afterwards a wrong URL would look healthy until the first alert.
-func (a *destinationAdder) offerTestMessage(t terminal, n *nodeClient, force bool) error {
+func (a *destinationAdder) offerTestMessage(ctx context.Context, t terminal, n *nodeClient, force bool) error {
 	if !n.offerStep(t, "Post a test message into the channel now?", true) {
 		return nil
 	}
 	local := cmp.Or(n.localNode, &settings.Node{NodeID: "an operator's machine"})
 	c, _ := a.entry.Parse(local.Dir) // the change has already been validated
 	all := c.AllDestinations()
-	if err := doctor.PostTestEvent(context.Background(), c, all[len(all)-1], local.NodeID); err != nil {
+	if err := doctor.PostTestEvent(ctx, c, all[len(all)-1], local.NodeID); err != nil {
 		fmt.Fprintf(t.err, "warning: the test message from this machine has failed: %s\n",
 			v1.OneLine(rewriteSecretAdvice(err)))
 		if force {

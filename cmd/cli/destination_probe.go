@@ -2,9 +2,6 @@ package cli
 
 import (
 	"context"
-	"os"
-	"os/signal"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -28,15 +25,15 @@ failed but no test event was posted or accepted, as at a log table or under a ra
 	asJSON := jsonFlag(flags)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		opt := doctor.Options{Version: version, ClusterFile: f.cluster} // without --config, the settings in use
-		f.applyDefaults()
+		f.applyDefaults(cmd.Context())
 		opt.NodeFile = f.node
-		return probeDestination(terminalOf(cmd), opt, args[0], *asJSON)
+		return probeDestination(cmd.Context(), terminalOf(cmd), opt, args[0], *asJSON)
 	}
 	return cmd
 }
 
-func probeDestination(t terminal, opt doctor.Options, name string, asJSON bool) error {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+func probeDestination(ctx context.Context, t terminal, opt doctor.Options, name string, asJSON bool) error {
+	ctx, stop := untilInterrupt(ctx)
 	defer stop()
 
 	progress := newProgressLine(t.err)

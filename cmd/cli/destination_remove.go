@@ -23,11 +23,11 @@ alerts from then on, also the open ones. The last destination cannot be removed.
 	}, removeDestination)
 }
 
-func removeDestination(t terminal, n *nodeClient, typedName string) error {
-	if err := n.rejectWitness(); err != nil {
+func removeDestination(ctx context.Context, t terminal, n *nodeClient, typedName string) error {
+	if err := n.rejectWitness(ctx); err != nil {
 		return err
 	}
-	current, err := n.Settings(context.Background(), 0)
+	current, err := n.Settings(ctx, 0)
 	if err != nil {
 		return err
 	}
@@ -61,17 +61,17 @@ func removeDestination(t terminal, n *nodeClient, typedName string) error {
 		generated:   true,
 		onlyRemoves: true,
 	}
-	if err := change.computeDiff(); err != nil {
+	if err := change.computeDiff(ctx); err != nil {
 		return err
 	}
 
-	status, err := n.Status(context.Background())
+	status, err := n.Status(ctx)
 	if err != nil {
 		return err
 	}
 	change.diff.Notes = slices.Concat(change.diff.Notes, notesOnAlertsLeft(destination.Name, status),
 		notesOnMutesLeft(destination.Name, inUse, status.Mutes))
-	return change.apply(t)
+	return change.apply(ctx, t)
 }
 
 // notesOnAlertsLeft returns notes that count the open and undelivered alerts of a destination that

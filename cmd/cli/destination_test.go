@@ -28,7 +28,7 @@ func TestAQuotedAnswerForANewDestinationIsAskedForAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	a := destinationAdder{entry: entry}
-	err = a.promptForKey(terminal{in: strings.NewReader("\"wrong\"\nright\n"), err: new(strings.Builder)}, nil, "Username", "a name")
+	err = a.promptForKey(t.Context(), terminal{in: strings.NewReader("\"wrong\"\nright\n"), err: new(strings.Builder)}, nil, "Username", "a name")
 	if text := string(entry.Text()); err != nil || !strings.Contains(text, `"Username": "right"`) {
 		t.Errorf("got %v and %s", err, text)
 	}

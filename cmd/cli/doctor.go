@@ -3,9 +3,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"os"
-	"os/signal"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -62,14 +59,14 @@ Exit code: 1 if a failure prevents delivery, else 0.`,
 			return err
 		}
 		opt.ClusterFile = f.cluster
-		f.applyDefaults()
+		f.applyDefaults(cmd.Context())
 		opt.NodeFile = f.node
-		return runDoctor(t, opt, *tokenFile, *bundle, *asJSON)
+		return runDoctor(cmd.Context(), t, opt, *tokenFile, *bundle, *asJSON)
 	}
 	return cmd
 }
 
-func runDoctor(t terminal, opt doctor.Options, tokenFile, bundleFile string, asJSON bool) error {
+func runDoctor(ctx context.Context, t terminal, opt doctor.Options, tokenFile, bundleFile string, asJSON bool) error {
 	if opt.ProbeWriteAlert != "" {
 		if _, err := alert.ParseID(opt.ProbeWriteAlert); err != nil {
 			return usageError{fmt.Errorf("--probe-write %q: expected the ID of an alert, a GUID such as 5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01, "+
@@ -87,7 +84,7 @@ func runDoctor(t terminal, opt doctor.Options, tokenFile, bundleFile string, asJ
 		}
 	}
 
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := untilInterrupt(ctx)
 	defer stop()
 	progress := newProgressLine(t.err)
 	opt.Progress = func(step string) { progress.show("testing: " + step) }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"net/http"
@@ -27,7 +28,7 @@ func TestATokenForARemoteHTTPAddressGetsAWarning(t *testing.T) {
 		{"https://c1.invalid:8085", token, false}, {"http://localhost:8085", token, false}, {"http://[::1]:8085", token, false},
 	} {
 		var said strings.Builder
-		cmd := readCommand(&cobra.Command{}, func(terminal, *nodeClient, string) error { return nil }) // sends nothing
+		cmd := readCommand(&cobra.Command{}, func(context.Context, terminal, *nodeClient, string) error { return nil })
 		cmd.SetErr(&said)
 		cmd.SetArgs([]string{"--url", c.url, "--token-file", c.token})
 		err := cmd.Execute()

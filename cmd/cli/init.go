@@ -97,7 +97,7 @@ is "node", "ca", "ca-certificate" or "moobot".`,
 		opts.Lam = lam
 		opts.Etcd = etcd
 		opts.NoTokenFrom = noTokenFrom
-		opts.LookUp = lookUpHost
+		opts.LookUp = func(host string) []string { return lookUpHost(cmd.Context(), host) }
 		opts.Packaged = isPackaged()
 		opts.Api = importOpts.api
 		opts.Auth = strings.ToLower(opts.Auth)
@@ -105,7 +105,7 @@ is "node", "ca", "ca-certificate" or "moobot".`,
 		opts.LogConfig = importOpts.logConfig
 		opts.Answers = importOpts.answers
 		if *installHere {
-			return installFirstNode(t, installer, opts, *passwordFile)
+			return installFirstNode(cmd.Context(), t, installer, opts, *passwordFile)
 		}
 		in := t.in
 		if !t.canPrompt() {
@@ -117,8 +117,8 @@ is "node", "ca", "ca-certificate" or "moobot".`,
 }
 
 // lookUpHost returns the IP addresses of a host, or none if no name server knows them in time.
-func lookUpHost(host string) []string {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+func lookUpHost(ctx context.Context, host string) []string {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	addresses, _ := net.DefaultResolver.LookupHost(ctx, host) // the import reports an empty list
 	return addresses

@@ -23,7 +23,7 @@ import (
 )
 
 // installFirstNode implements init --install.
-func installFirstNode(t terminal, s *nodeInstaller, opts scaffold.Options, passwordFile string) error {
+func installFirstNode(ctx context.Context, t terminal, s *nodeInstaller, opts scaffold.Options, passwordFile string) error {
 	if err := s.checkCanInstall(); err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func installFirstNode(t terminal, s *nodeInstaller, opts scaffold.Options, passw
 		fmt.Fprintf(t.err,
 			"warning: %s is from an earlier installation: move its folder away first, or name another with --out\n", oldCA)
 	}
-	if err := chooseDraft(s, first, opts); err != nil {
+	if err := chooseDraft(ctx, s, first, opts); err != nil {
 		return err
 	}
 	if err := first.CheckOutputDir(opts.Out); errors.Is(err, pki.ErrExists) {
@@ -63,10 +63,10 @@ func installFirstNode(t terminal, s *nodeInstaller, opts scaffold.Options, passw
 	node, err := first.Write(passwords)
 	if err == nil {
 		s.Printf("Wrote %s.", s.Dir)
-		err = s.installService(node)
+		err = s.installService(ctx, node)
 	}
 	if err == nil {
-		err = s.runDoctor(allCurrent)
+		err = s.runDoctor(ctx, allCurrent)
 	}
 	if errors.Is(err, errDoctor) {
 		return hintedError{
@@ -79,12 +79,12 @@ func installFirstNode(t terminal, s *nodeInstaller, opts scaffold.Options, passw
 	if err != nil {
 		return err
 	}
-	return finishFirstNode(t, s, first, node, opts)
+	return finishFirstNode(ctx, t, s, first, node, opts)
 }
 
 // chooseDraft resumes an unfinished installation, unless different flags are given, the imported
 // file has changed, or the user wants to start over. Otherwise it drafts new settings.
-func chooseDraft(s *nodeInstaller, first *install.FirstNode, opts scaffold.Options) error {
+func chooseDraft(ctx context.Context, s *nodeInstaller, first *install.FirstNode, opts scaffold.Options) error {
 	flags := flagsFingerprint(opts)
 	checksum := importChecksum(opts.Import, s.Dir)
 	importEdited := checksum != "" && first.ImportSum != "" && checksum != first.ImportSum
@@ -105,7 +105,7 @@ func chooseDraft(s *nodeInstaller, first *install.FirstNode, opts scaffold.Optio
 		thisHost = install.LocalHostName()
 	}
 	opts.ReplacesUnfinishedInstall = first.Draft != nil
-	opts.NeedsWindows = func(url string) bool { return scom.NeedsWindowsAuth(context.Background(), url) }
+	opts.NeedsWindows = func(url string) bool { return scom.NeedsWindowsAuth(ctx, url) }
 	draft, err := scaffold.NewDraft(opts, thisHost, in, s.term.out)
 	if err != nil {
 		return withScaffoldHint(err)
@@ -215,7 +215,7 @@ func passwordsHint(wanted []install.Password) string {
 
 // finishFirstNode writes the files for the other machines, normally starts the node, and prints the
 // files' passphrases. The files are written first, because the start cannot be undone.
-func finishFirstNode(
+func finishFirstNode(ctx context.Context,
 	t terminal, s *nodeInstaller, first *install.FirstNode, node *settings.Node, opts scaffold.Options,
 ) error {
 	files, err := first.WriteExports(node, opts.Name, opts.Out)
@@ -226,7 +226,7 @@ func finishFirstNode(
 	awaitsCutOver := first.Draft.Imported && !install.HasRun(node.DataDir)
 	started := s.customDir == "" && !awaitsCutOver
 	if started {
-		if err := s.start(); err != nil {
+		if err := s.start(ctx); err != nil {
 			return errors.Join(err, first.RemoveExports())
 		}
 	}
@@ -251,18 +251,18 @@ func finishFirstNode(
 	if err := first.Finish(); err != nil || settingsForAdvice(node).HasDestination() {
 		return err
 	}
-	return addFirstDestination(s, node, first.Draft.Destination, started)
+	return addFirstDestination(ctx, s, node, first.Draft.Destination, started)
 }
 
 // addFirstDestination runs "destination add", or prints that command. The installation is already
 // finished, even if this step fails.
-func addFirstDestination(s *nodeInstaller, local *settings.Node, typ string, started bool) error {
+func addFirstDestination(ctx context.Context, s *nodeInstaller, local *settings.Node, typ string, started bool) error {
 	style := s.commandStyle()
 	command := style.Program + " destination add " + cmp.Or(typ, "TYPE") + style.NodeFlag
 	if typ == "" || !started || !isTerminal(s.term.in) || *s.asJSON {
 		fmt.Fprintf(s.term.out, "\nAlerts have no destination yet. Add one while the node is running:\n    %s\n", command)
 		if started {
-			return waitUntilJoined(local) // a script may run that command next
+			return waitUntilJoined(ctx, local) // a script may run that command next
 		}
 		return nil
 	}
@@ -270,7 +270,7 @@ func addFirstDestination(s *nodeInstaller, local *settings.Node, typ string, sta
 	fmt.Fprintf(s.term.out,
 		"\nThe node is installed. The next step adds the destination. If it fails or you cancel it, repeat only that step:\n    %s\n\n",
 		command)
-	if err := waitUntilJoined(local); err != nil {
+	if err := waitUntilJoined(ctx, local); err != nil {
 		return err
 	}
 	root := newRootCommand(s.term)

@@ -122,11 +122,11 @@ func (s *nodeInstaller) checkHost(node *settings.Node) error {
 
 // installService installs the service, or adapts the service that a package has installed. If the
 // node has never run, the service does not yet start at boot. With --dir it does nothing.
-func (s *nodeInstaller) installService(node *settings.Node) error {
+func (s *nodeInstaller) installService(ctx context.Context, node *settings.Node) error {
 	if s.customDir != "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), installTimeout)
+	ctx, cancel := context.WithTimeout(ctx, installTimeout)
 	defer cancel()
 	spec := service.Spec{Name: s.serviceName}
 	if err := fillNodeSpec(&spec, settingsPaths{node: node.Path}); err != nil {
@@ -165,9 +165,9 @@ const (
 
 // runDoctor runs the doctor and prints the problems that it finds. It returns errDoctor if a failed
 // check blocks the installation, unless --force is given.
-func (s *nodeInstaller) runDoctor(fresh freshness) error {
+func (s *nodeInstaller) runDoctor(ctx context.Context, fresh freshness) error {
 	progress := newProgressLine(s.term.err)
-	report := doctor.Run(context.Background(), doctor.Options{
+	report := doctor.Run(ctx, doctor.Options{
 		NodeFile: s.NodeFile(),
 		Version:  version,
 		NoLogOn:  fresh != allCurrent,
@@ -223,16 +223,16 @@ func isIrrelevantToInstall(check doctor.Check) bool {
 
 // start starts the service. If that fails, it normally stops the service, because the service
 // manager would keep retrying.
-func (s *nodeInstaller) start() error {
-	ctx, cancel := context.WithTimeout(context.Background(), service.StartTimeout+service.StopTimeout)
+func (s *nodeInstaller) start(ctx context.Context) error {
+	startCtx, cancel := context.WithTimeout(ctx, service.StartTimeout+service.StopTimeout)
 	defer cancel()
-	err := service.HostManager().Start(ctx, s.serviceName)
+	err := service.HostManager().Start(startCtx, s.serviceName)
 	if err == nil {
 		return nil
 	}
 
 	// The start may have used up the first timeout.
-	ctx, cancel = context.WithTimeout(context.Background(), service.StopTimeout)
+	ctx, cancel = context.WithTimeout(ctx, service.StopTimeout)
 	defer cancel()
 	if s.autostartPostponed { // on Windows, Start has already made the service automatic
 		err = errors.Join(err, service.PostponeAutostart(ctx, s.serviceName))
@@ -250,7 +250,7 @@ func commandStyleFor(nodeFile string, hasService bool) members.CommandStyle {
 	if hasService {
 		style.Program = sudoPrefix() + style.Program
 	}
-	if nodeFile != defaultNodeFile() {
+	if nodeFile != serviceNodeFile() {
 		style.NodeFlag = " --node " + typedPath(nodeFile)
 	}
 	return style
@@ -300,7 +300,7 @@ func (s *nodeInstaller) printNextSteps(w io.Writer, node *settings.Node, started
 			s.serviceName, ports)
 	}
 
-	if s.NodeFile() != defaultNodeFile() {
+	if s.NodeFile() != serviceNodeFile() {
 		fmt.Fprintf(w, "Other commands need --node %s.\n", typedPath(s.NodeFile()))
 	}
 	switch {

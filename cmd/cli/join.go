@@ -49,7 +49,7 @@ The JSON is {"node","folder","page","started"}.`,
 		}
 		switch file.Kind {
 		case joinfile.KindNode, joinfile.KindBackup:
-			return joinNode(t, s, file)
+			return joinNode(cmd.Context(), t, s, file)
 		case joinfile.KindCA:
 			return hintedError{
 				err:  fmt.Errorf("%s has the CA's key, and no node", path),
@@ -66,9 +66,9 @@ The JSON is {"node","folder","page","started"}.`,
 
 // joinNode installs this machine's node from a join file or a backup. If the node has already run
 // and the file comes from "members add", it only updates the node's Members.
-func joinNode(t terminal, s *nodeInstaller, file *joinfile.File) error {
+func joinNode(ctx context.Context, t terminal, s *nodeInstaller, file *joinfile.File) error {
 	if installed, err := s.LoadNode(); file.UpdatesMembers && err == nil && install.HasRun(installed.DataDir) {
-		return updateMembers(t, s, installed, file)
+		return updateMembers(ctx, t, s, installed, file)
 	}
 
 	node, _, err := file.Parse(s.Dir)
@@ -95,7 +95,7 @@ func joinNode(t terminal, s *nodeInstaller, file *joinfile.File) error {
 			"If nodes were added after this backup, use members add on one of them instead.")
 	}
 	s.Printf("Wrote %s: the node %s as of %s.", s.Dir, node.NodeID, file.Created.Format("2006-01-02 15:04 MST"))
-	if err := s.installService(node); err != nil {
+	if err := s.installService(ctx, node); err != nil {
 		return err
 	}
 	if err := s.RestoreOutsideFiles(file); err != nil {
@@ -109,11 +109,11 @@ func joinNode(t terminal, s *nodeInstaller, file *joinfile.File) error {
 	avoidLogon := (s.force || othersAreUp) && node.Role != cluster.Witness
 	switch {
 	case started && othersAreUp && !file.AdmittedLater:
-		err = startThenRunDoctor(s, node)
+		err = startThenRunDoctor(ctx, s, node)
 	case avoidLogon:
-		err = runDoctorThenStart(s, noneCurrent, started)
+		err = runDoctorThenStart(ctx, s, noneCurrent, started)
 	default:
-		err = runDoctorThenStart(s, allCurrent, started)
+		err = runDoctorThenStart(ctx, s, allCurrent, started)
 	}
 	if err != nil {
 		return err
@@ -123,8 +123,8 @@ func joinNode(t terminal, s *nodeInstaller, file *joinfile.File) error {
 	})
 }
 
-func runDoctorThenStart(s *nodeInstaller, fresh freshness, start bool) error {
-	if err := s.runDoctor(fresh); err != nil {
+func runDoctorThenStart(ctx context.Context, s *nodeInstaller, fresh freshness, start bool) error {
+	if err := s.runDoctor(ctx, fresh); err != nil {
 		return hintedError{
 			err: err,
 			hint: "the node was not started. Correct that, and run this command again: it keeps your edits in " + s.Dir +
@@ -135,7 +135,7 @@ func runDoctorThenStart(s *nodeInstaller, fresh freshness, start bool) error {
 	if !start {
 		return nil
 	}
-	return s.start()
+	return s.start(ctx)
 }
 
 // joinTimeout is how long join waits for the node to catch up with its cluster. A leader adds a
@@ -145,14 +145,14 @@ const joinTimeout = 30 * time.Second
 // startThenRunDoctor starts a node whose cluster is running, and runs the doctor once it has
 // joined. The cluster's settings may be newer than the file's, and the doctor must not log on with
 // an old password.
-func startThenRunDoctor(s *nodeInstaller, local *settings.Node) error {
-	if err := s.start(); err != nil {
+func startThenRunDoctor(ctx context.Context, s *nodeInstaller, local *settings.Node) error {
+	if err := s.start(ctx); err != nil {
 		return err
 	}
-	if err := waitUntilJoined(local); err != nil {
+	if err := waitUntilJoined(ctx, local); err != nil {
 		return err
 	}
-	if err := s.runDoctor(freshnessAfterJoin(local)); errors.Is(err, errDoctor) {
+	if err := s.runDoctor(ctx, freshnessAfterJoin(local)); errors.Is(err, errDoctor) {
 		return hintedError{
 			err:  err,
 			hint: "the node has joined its cluster and is running. Correct that, and run scomconnector doctor",
@@ -163,15 +163,15 @@ func startThenRunDoctor(s *nodeInstaller, local *settings.Node) error {
 
 // waitUntilJoined waits until a node that was just started has a leader, a vote and the cluster's
 // settings.
-func waitUntilJoined(local *settings.Node) error {
-	ctx, cancel := context.WithTimeout(context.Background(), joinTimeout)
+func waitUntilJoined(ctx context.Context, local *settings.Node) error {
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	reason := "it does not respond"
 	for {
 		// While the node replays old log entries, its status may show a vote that it had earlier,
 		// and its settings may hold old passwords.
 		behind := folder.CatchingUp(local.DataDir)
-		status, err := fetchLocalStatus(local)
+		status, err := fetchLocalStatus(ctx, local)
 		if err == nil && !behind && hasJoined(status) && status.Config.Version > 0 {
 			return nil
 		}

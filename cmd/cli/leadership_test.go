@@ -310,7 +310,8 @@ func TestTakeoverKeepsTheTokenFromOtherNodes(t *testing.T) {
 	stand.dir = strings.TrimSuffix(token, "/token")
 	stand.put("token", "s3cret\n")
 	var out, errs bytes.Buffer
-	code := Run(t.Context(), terminal{strings.NewReader(""), &out, &errs}, []string{"takeover", "--force", "--yes", "--url", node.URL, "--token-file", token})
+	code := Run(t.Context(), Env{In: strings.NewReader(""), Out: &out, Err: &errs},
+		[]string{"takeover", "--force", "--yes", "--url", node.URL, "--token-file", token})
 	if mu.Lock(); code != 0 || asked == 0 {
 		t.Errorf("exit code %d, the other node was asked %d times\n%s%s", code, asked, &out, &errs)
 	}
@@ -332,7 +333,8 @@ func TestOnlyAWitnessTakesOverForAnotherNode(t *testing.T) {
 		node := httptest.NewServer(api.New(api.Config{}, deps))
 		t.Cleanup(node.Close)
 		var out bytes.Buffer
-		if code := Run(t.Context(), terminal{strings.NewReader(""), &out, &out}, []string{"takeover", "--force", "--yes", "--url", node.URL}); code != want {
+		if code := Run(t.Context(), Env{In: strings.NewReader(""), Out: &out, Err: &out},
+			[]string{"takeover", "--force", "--yes", "--url", node.URL}); code != want {
 			t.Errorf("%s: exit code %d, want %d\n%s", role, code, want, &out)
 		}
 	}

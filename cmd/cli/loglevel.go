@@ -21,15 +21,15 @@ node.json. Changes made by operators are logged at every level.
   LEVEL   OFF, FATAL, ERROR, WARN, INFO, DEBUG or ALL`,
 		Example: `  scomconnector log-level DEBUG`,
 	}
-	return readCommand(cmd, func(t terminal, n *nodeClient, level string) error {
+	return readCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, level string) error {
 		var current string
 		var err error
 		if level == "" {
-			current, err = n.LogLevel(context.Background())
+			current, err = n.LogLevel(ctx)
 		} else if _, known := logging.ParseLevel(level); !known { // checked here, because the node checks the token first
 			return usageError{fmt.Errorf("%q is not a log level: use one of %s", level, strings.Join(logging.Levels, ", "))}
 		} else {
-			current, err = n.SetLogLevel(context.Background(), level)
+			current, err = n.SetLogLevel(ctx, level)
 		}
 		if err != nil {
 			return err

@@ -23,7 +23,7 @@ Exit code: 1 if there is no such file.`,
 	}
 	file := nodeFileFlag(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		local, faults := settings.LoadNode(*file)
+		local, faults := settings.LoadNode(nodeFilePath(cmd.Context(), *file))
 		if err := faults.Err(); err != nil {
 			return hintedError{
 				err:  err,

@@ -66,8 +66,8 @@ func newMaintenanceLeaveCommand() *cobra.Command {
 	return changeMaintenance(cmd, &v1.MaintenanceOrder{Action: "leave"})
 }
 
-func showMaintenance(t terminal, n *nodeClient, _ string) error {
-	status, err := n.Status(context.Background())
+func showMaintenance(ctx context.Context, t terminal, n *nodeClient, _ string) error {
+	status, err := n.Status(ctx)
 	if err != nil {
 		return err
 	}
@@ -95,8 +95,8 @@ func maintenanceSentence(nodes []string) string {
 }
 
 func changeMaintenance(cmd *cobra.Command, request *v1.MaintenanceOrder) *cobra.Command {
-	return changeCommand(cmd, func(t terminal, n *nodeClient, target string) error {
-		status, err := n.Status(context.Background())
+	return changeCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, target string) error {
+		status, err := n.Status(ctx)
 		if err != nil {
 			return err
 		}
@@ -107,9 +107,9 @@ func changeMaintenance(cmd *cobra.Command, request *v1.MaintenanceOrder) *cobra.
 			request.Node = cmp.Or(target, status.Node) // send the unknown name, so that the node rejects and audits it
 		}
 
-		n.announcePlan(t, "maintenance",
+		n.announcePlan(ctx, t, "maintenance",
 			url.Values{"node": {request.Node}, "action": {request.Action}, "force": {strconv.FormatBool(request.Force)}})
-		leadership, err := n.Maintain(context.Background(), *request)
+		leadership, err := n.Maintain(ctx, *request)
 		if err != nil {
 			return err
 		}

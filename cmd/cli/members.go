@@ -26,8 +26,8 @@ behind, and what is wrong with it. SAFE TO STOP says whether delivery would go o
 	return withDefaultSubcommand(cmd, "list")
 }
 
-func showMembers(t terminal, n *nodeClient, _ string) error {
-	status, err := n.Status(context.Background())
+func showMembers(ctx context.Context, t terminal, n *nodeClient, _ string) error {
+	status, err := n.Status(ctx)
 	if err != nil {
 		return err
 	}

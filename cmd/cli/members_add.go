@@ -55,7 +55,7 @@ and prints the steps. It restarts nothing. It needs --ca, except that a single n
 		if *ca.path != "" {
 			opts.OpenCA = func() (*pki.Authority, error) { return ca.open(t) }
 		}
-		return certHint(addMember(t, *nodeFile, opts, *asJSON))
+		return certHint(addMember(cmd.Context(), t, nodeFilePath(cmd.Context(), *nodeFile), opts, *asJSON))
 	}
 	return cmd
 }
@@ -76,7 +76,7 @@ func parseRole(text string, withWitness bool) (cluster.Role, error) {
 		"members add needs --role with secondary, witness or primary; --witness HOST adds a Secondary and a witness")}
 }
 
-func addMember(t terminal, nodeFile string, opts members.Options, asJSON bool) error {
+func addMember(ctx context.Context, t terminal, nodeFile string, opts members.Options, asJSON bool) error {
 	local, faults := settings.LoadNode(nodeFile)
 	if len(faults) > 0 {
 		return invalidSettingsError(faults, "run members add as root or administrator, on the Primary or the Secondary")
@@ -86,7 +86,7 @@ func addMember(t terminal, nodeFile string, opts members.Options, asJSON bool) e
 	}
 
 	opts.Name = service.ConnectorIn(local.Dir)
-	opts.RunningURLs = runningMemberURLs(local)
+	opts.RunningURLs = runningMemberURLs(ctx, local)
 	opts.ReadSettings = func() ([]byte, error) { return install.ReadSettings(local) }
 	opts.Commands = commandStyleFor(local.Path, hasService(local, opts.Name))
 	err := members.Add(local, opts, func(r members.Result) error {
@@ -116,8 +116,8 @@ func hasService(local *settings.Node, connector string) bool {
 
 // runningMemberURLs returns the members' URLs by node ID, as the running local node reports them.
 // It returns nil if the node's status cannot be read, normally because the node is not running.
-func runningMemberURLs(local *settings.Node) map[string]string {
-	status, err := fetchLocalStatus(local)
+func runningMemberURLs(ctx context.Context, local *settings.Node) map[string]string {
+	status, err := fetchLocalStatus(ctx, local)
 	if err != nil {
 		return nil
 	}
@@ -130,12 +130,12 @@ func runningMemberURLs(local *settings.Node) map[string]string {
 
 // fetchLocalStatus returns the status of the node that local describes. It fails if a different
 // node responds at that address.
-func fetchLocalStatus(local *settings.Node) (v1.Status, error) {
-	c, err := (&nodeClient{nodeFile: local.Path}).connectLocal("")
+func fetchLocalStatus(ctx context.Context, local *settings.Node) (v1.Status, error) {
+	c, err := (&nodeClient{nodeFile: local.Path}).connectLocal(ctx, "")
 	if err != nil {
 		return v1.Status{}, err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	status, err := c.Status(ctx)
 	if err == nil && status.Node != local.NodeID {
@@ -146,7 +146,7 @@ func fetchLocalStatus(local *settings.Node) (v1.Status, error) {
 
 // updateMembers implements join on a machine whose node is already installed. It updates Members in
 // node.json, and restarts the service if that runs with different Members.
-func updateMembers(t terminal, s *nodeInstaller, installed *settings.Node, file *joinfile.File) error {
+func updateMembers(ctx context.Context, t terminal, s *nodeInstaller, installed *settings.Node, file *joinfile.File) error {
 	if notice, retired := installed.Retired(); retired {
 		return hintedError{err: errors.New(notice.Text), hint: notice.Remedy}
 	}
@@ -169,7 +169,7 @@ func updateMembers(t terminal, s *nodeInstaller, installed *settings.Node, file 
 	}
 	s.Printf("%s has the Members of this file; nothing else was changed.", local.Path)
 
-	running := runningMemberURLs(local)
+	running := runningMemberURLs(ctx, local)
 	switch {
 	case running == nil:
 		s.Printf("The node %s is not running. Start it:\n    %s", local.NodeID, s.startCommand())
@@ -178,7 +178,7 @@ func updateMembers(t terminal, s *nodeInstaller, installed *settings.Node, file 
 	case s.customDir != "":
 		s.Printf("Restart the node %s. Before that, %s.", local.NodeID, members.BeforeRestartAdvice)
 	default:
-		if err := restartAndRejoin(s, local); err != nil {
+		if err := restartAndRejoin(ctx, s, local); err != nil {
 			return err
 		}
 	}
@@ -186,8 +186,8 @@ func updateMembers(t terminal, s *nodeInstaller, installed *settings.Node, file 
 }
 
 // restartAndRejoin restarts the node's service, and waits until the node has its vote again.
-func restartAndRejoin(s *nodeInstaller, local *settings.Node) error {
-	ctx, cancel := context.WithTimeout(context.Background(), service.StopTimeout+service.StartTimeout+joinTimeout)
+func restartAndRejoin(ctx context.Context, s *nodeInstaller, local *settings.Node) error {
+	ctx, cancel := context.WithTimeout(ctx, service.StopTimeout+service.StartTimeout+joinTimeout)
 	defer cancel()
 	if err := restartService(service.HostManager(), ctx, s.serviceName); err != nil {
 		return serviceHint(err)
@@ -196,7 +196,7 @@ func restartAndRejoin(s *nodeInstaller, local *settings.Node) error {
 	ctx, cancel = context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	for retry.Sleep(ctx, 200*time.Millisecond) {
-		status, _ := fetchLocalStatus(local) // empty until the node responds
+		status, _ := fetchLocalStatus(ctx, local) // empty until the node responds
 		if hasJoined(status) {
 			s.Printf("The node %s was restarted, and has its vote again. Before you restart the next one, %s.",
 				local.NodeID, members.BeforeRestartAdvice)

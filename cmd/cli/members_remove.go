@@ -28,8 +28,8 @@ time.`,
 
 // memberToRemove finds the member that the user has named. inCluster is false if only the local
 // node.json lists it.
-func memberToRemove(n *nodeClient, name string) (member v1.Member, inCluster bool, err error) {
-	running, err := n.Members(context.Background())
+func memberToRemove(ctx context.Context, n *nodeClient, name string) (member v1.Member, inCluster bool, err error) {
+	running, err := n.Members(ctx)
 	if err != nil {
 		return member, false, err
 	}
@@ -52,8 +52,8 @@ func memberToRemove(n *nodeClient, name string) (member v1.Member, inCluster boo
 	return member, true, err
 }
 
-func removeMember(t terminal, n *nodeClient, name string) error {
-	member, inCluster, err := memberToRemove(n, name)
+func removeMember(ctx context.Context, t terminal, n *nodeClient, name string) error {
+	member, inCluster, err := memberToRemove(ctx, n, name)
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func removeMember(t terminal, n *nodeClient, name string) error {
 			commandStyleFor(n.localNode.Path, hasService(n.localNode, connector)))
 	}
 
-	if s, err := n.Status(context.Background()); err == nil && s.Leader != "" && s.Verdict.Level == v1.Stopped {
+	if s, err := n.Status(ctx); err == nil && s.Leader != "" && s.Verdict.Level == v1.Stopped {
 		fmt.Fprintf(t.err, "warning: the leader is not delivering (%s), and a removed node cannot take its place\n",
 			v1.OneLine(s.Verdict.Headline))
 	}
@@ -84,7 +84,7 @@ func removeMember(t terminal, n *nodeClient, name string) error {
 	}
 
 	if inCluster {
-		if err := n.RemoveMember(context.Background(), member.Node); err != nil {
+		if err := n.RemoveMember(ctx, member.Node); err != nil {
 			return err
 		}
 	}

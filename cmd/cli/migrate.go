@@ -43,7 +43,8 @@ Exit code: 0 once everything was moved; otherwise 1, and the target must not be 
 	yes := yesFlag(flags)
 	asJSON := jsonFlag(flags)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return migrate(terminalOf(cmd), &nodeClient{yes: *yes, json: *asJSON}, *file, *to, *force)
+		ctx := cmd.Context()
+		return migrate(ctx, terminalOf(cmd), &nodeClient{yes: *yes, json: *asJSON}, nodeFilePath(ctx, *file), *to, *force)
 	}
 	return cmd
 }
@@ -51,7 +52,7 @@ Exit code: 0 once everything was moved; otherwise 1, and the target must not be 
 // migrateTimeout is long enough for the largest possible state.
 const migrateTimeout = time.Hour
 
-func migrate(t terminal, n *nodeClient, file, to string, force bool) error {
+func migrate(ctx context.Context, t terminal, n *nodeClient, file, to string, force bool) error {
 	if to != "etcd" && to != "raft" {
 		return usageError{fmt.Errorf("--to %q: expected etcd or raft", to)}
 	}
@@ -60,7 +61,7 @@ func migrate(t terminal, n *nodeClient, file, to string, force bool) error {
 		return hintedError{err: err, hint: "scomconnector check lists all errors"}
 	}
 
-	ctx, cancel := context.WithTimeout(context.Background(), migrateTimeout)
+	ctx, cancel := context.WithTimeout(ctx, migrateTimeout)
 	defer cancel()
 	log := hclog.New(&hclog.LoggerOptions{Level: hclog.Error, Output: io.Discard}) // the returned errors are sufficient
 	progress := newProgressLine(t.err)

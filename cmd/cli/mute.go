@@ -55,7 +55,9 @@ A mute ends within 30 days. For one that returns each week, use MuteWindows in t
 		}
 		return nil
 	}
-	return changeCommand(cmd, func(t terminal, n *nodeClient, _ string) error { return addMute(t, n, request) })
+	return changeCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, _ string) error {
+		return addMute(ctx, t, n, request)
+	})
 }
 
 func newMuteRemoveCommand() *cobra.Command {
@@ -179,16 +181,16 @@ func (t *singleValueFlag) Set(value string) error {
 	return nil
 }
 
-func addMute(t terminal, n *nodeClient, request v1.MuteOrder) error {
+func addMute(ctx context.Context, t terminal, n *nodeClient, request v1.MuteOrder) error {
 	// Skip the preview for a script, which would not see it, because a preview reads all open
 	// alerts from SCOM. The node validates the request again when it sets the mute.
 	if isScripted := n.yes && n.json; !isScripted {
-		if err := confirmMute(t, n, request); err != nil {
+		if err := confirmMute(ctx, t, n, request); err != nil {
 			return err
 		}
 	}
 
-	m, err := n.Mute(context.Background(), request)
+	m, err := n.Mute(ctx, request)
 	if err != nil {
 		return err
 	}
@@ -197,8 +199,8 @@ func addMute(t terminal, n *nodeClient, request v1.MuteOrder) error {
 		m, fmt.Sprintf("Mute %s is set %s. To end it earlier: scomconnector mute remove %[1]s", m.ID, mutePeriod(m)))
 }
 
-func confirmMute(t terminal, n *nodeClient, request v1.MuteOrder) error {
-	preview, err := n.PreviewMute(context.Background(), request)
+func confirmMute(ctx context.Context, t terminal, n *nodeClient, request v1.MuteOrder) error {
+	preview, err := n.PreviewMute(ctx, request)
 	if err != nil {
 		return err
 	}

@@ -65,8 +65,8 @@ func (f *extendFlags) newEnd(m v1.Mute, now time.Time) (time.Time, error) {
 	return end, nil
 }
 
-func (f *extendFlags) extendMute(t terminal, n *nodeClient, id string) error {
-	all, err := n.Mutes(context.Background())
+func (f *extendFlags) extendMute(ctx context.Context, t terminal, n *nodeClient, id string) error {
+	all, err := n.Mutes(ctx)
 	if err != nil {
 		return err
 	}
@@ -76,10 +76,11 @@ func (f *extendFlags) extendMute(t terminal, n *nodeClient, id string) error {
 		return err
 	}
 
-	if err := n.confirmPlan(t, "extend-mute", url.Values{"id": {id}}, "Extend it until "+formatMuteTime(end)+"?"); err != nil {
+	if err := n.confirmPlan(ctx, t, "extend-mute", url.Values{"id": {id}},
+		"Extend it until "+formatMuteTime(end)+"?"); err != nil {
 		return err
 	}
-	m, err = n.ExtendMute(context.Background(), id, end)
+	m, err = n.ExtendMute(ctx, id, end)
 	if err != nil {
 		return err
 	}

@@ -17,10 +17,10 @@ import (
 const mutedAlertsAdvice = v1.CloseFirstAdvice +
 	` Next time, --at-end monitors, or "AtEnd": "monitors" in a window, lets a rule page only at its next failure.`
 
-func listMutes(t terminal, n *nodeClient, _ string) error {
-	all, err := n.Mutes(context.Background())
+func listMutes(ctx context.Context, t terminal, n *nodeClient, _ string) error {
+	all, err := n.Mutes(ctx)
 	// A restarted node gets the newest state only from a leader.
-	if s, statusErr := n.Status(context.Background()); statusErr == nil && s.Leader == "" {
+	if s, statusErr := n.Status(ctx); statusErr == nil && s.Leader == "" {
 		fmt.Fprintln(t.err, "warning: there is no leader, so this node may not know all mutes")
 	}
 	switch {
@@ -82,11 +82,11 @@ func mayPageForRules(m v1.Mute) bool {
 	return m.HeldBack != nil && *m.HeldBack > 0 && m.AtEnd != v1.AtEndMonitors
 }
 
-func removeMute(t terminal, n *nodeClient, id string) error {
-	if err := n.confirmPlan(t, "end-mute", url.Values{"id": {id}}, "End it now?"); err != nil {
+func removeMute(ctx context.Context, t terminal, n *nodeClient, id string) error {
+	if err := n.confirmPlan(ctx, t, "end-mute", url.Values{"id": {id}}, "End it now?"); err != nil {
 		return err
 	}
-	ended, err := n.EndMute(context.Background(), id)
+	ended, err := n.EndMute(ctx, id)
 	if err != nil {
 		return err
 	}

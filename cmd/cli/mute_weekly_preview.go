@@ -22,7 +22,7 @@ type previewMuteFunc func(context.Context, v1.MuteOrder) (v1.MutePreview, error)
 // For each selection of alerts it prints the muted periods. For up to maxPreviewedWindows of them,
 // it also prints the matches, or warns that there are none. preview is nil if SCOM's alerts cannot
 // be read.
-func printNewWindows(w io.Writer, inUse, next []settings.MuteWindow, preview previewMuteFunc) {
+func printNewWindows(ctx context.Context, w io.Writer, inUse, next []settings.MuteWindow, preview previewMuteFunc) {
 	plansInUse := settings.MutePlans(inUse)
 	previews := 0
 	for _, plan := range settings.MutePlans(next) {
@@ -38,7 +38,7 @@ func printNewWindows(w io.Writer, inUse, next []settings.MuteWindow, preview pre
 
 		if preview != nil && previews < maxPreviewedWindows && hasMatchesToPreview(plan) {
 			previews++
-			printMatches(w, plan, preview)
+			printMatches(ctx, w, plan, preview)
 		}
 	}
 }
@@ -82,10 +82,10 @@ func hasMatchesToPreview(plan settings.MutePlan) bool {
 	return !slices.ContainsFunc(plan.HostNames(), func(host string) bool { return hostname.Check(host) != nil })
 }
 
-func printMatches(w io.Writer, plan settings.MutePlan, preview previewMuteFunc) {
+func printMatches(ctx context.Context, w io.Writer, plan settings.MutePlan, preview previewMuteFunc) {
 	// Omit the destination, which may not exist yet. The mute's length does not affect the matches.
 	selection := v1.MuteSelection{Host: plan.Host, Hosts: plan.Hosts, Alert: plan.Alert, Object: plan.Object}
-	p, err := preview(context.Background(), v1.MuteOrder{MuteSelection: selection, Seconds: 60})
+	p, err := preview(ctx, v1.MuteOrder{MuteSelection: selection, Seconds: 60})
 	if err != nil {
 		fmt.Fprintln(w, "It is not known which alerts match:", v1.OneLine(err.Error()))
 		return

@@ -75,7 +75,7 @@ func TestThePreviewOfSettingsShowsThePeriodsOfChangedWindows(t *testing.T) {
 		},
 	} {
 		var out strings.Builder
-		printNewWindows(&out, parseWindows(t, c.inUse), parseWindows(t, c.next), preview)
+		printNewWindows(t.Context(), &out, parseWindows(t, c.inUse), parseWindows(t, c.next), preview)
 		if out.String() != c.want {
 			t.Errorf("%s: got\n%swant\n%s", c.name, &out, c.want)
 		}

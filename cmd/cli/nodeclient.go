@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -54,7 +55,7 @@ func yesFlag(flags *pflag.FlagSet) *bool {
 
 // nodeAction does the work of a command that is connected to a node. arg is the command's argument,
 // or empty if there is none.
-type nodeAction func(t terminal, n *nodeClient, arg string) error
+type nodeAction func(ctx context.Context, t terminal, n *nodeClient, arg string) error
 
 // readCommand makes cmd connect to a running node and call do, and adds the flags for that. The
 // command asks for no confirmation. Most such commands only read.
@@ -63,9 +64,10 @@ func readCommand(cmd *cobra.Command, do nodeAction) *cobra.Command {
 	asJSON := jsonFlag(cmd.Flags())
 	n.defineAddressFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		ctx := cmd.Context()
 		t := terminalOf(cmd)
 		n.json = *asJSON
-		n.Client, err = n.connect(t)
+		n.Client, err = n.connect(ctx, t)
 		if err != nil {
 			return err
 		}
@@ -73,7 +75,7 @@ func readCommand(cmd *cobra.Command, do nodeAction) *cobra.Command {
 			fmt.Fprintln(t.err,
 				"warning: with http:// the token is sent unencrypted: run this on the node without --url, or turn on HTTPS (docs/https.md)")
 		}
-		return withHint(do(t, &n, argText(args)))
+		return withHint(do(ctx, t, &n, argText(args)))
 	}
 	return cmd
 }
@@ -82,14 +84,14 @@ func readCommand(cmd *cobra.Command, do nodeAction) *cobra.Command {
 // --yes.
 func changeCommand(cmd *cobra.Command, do nodeAction) *cobra.Command {
 	yes := yesFlag(cmd.Flags())
-	return readCommand(cmd, func(t terminal, n *nodeClient, arg string) error {
+	return readCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, arg string) error {
 		n.yes = *yes
-		return do(t, n, arg)
+		return do(ctx, t, n, arg)
 	})
 }
 
 // connect returns a client for the node at --url, or else for the local node.
-func (n *nodeClient) connect(t terminal) (*client.Client, error) {
+func (n *nodeClient) connect(ctx context.Context, t terminal) (*client.Client, error) {
 	token := ""
 	if n.tokenFile != "" {
 		var err error
@@ -107,10 +109,10 @@ func (n *nodeClient) connect(t terminal) (*client.Client, error) {
 			return nil, usageError{errors.New(
 				"--ca, --cert and --key need --url; the local node's certificates are in its node.json")}
 		}
-		return n.connectLocal(token)
+		return n.connectLocal(ctx, token)
 	}
 
-	c := client.New(n.url, token)
+	c := newClient(ctx, n.url, token)
 	c.Name = operatorName()
 	if n.ca+n.cert+n.key == "" {
 		return c, nil

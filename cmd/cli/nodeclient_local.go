@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -21,12 +22,11 @@ const defaultNodeURL = "http://localhost:8085"
 // connectLocal returns a client for this machine's node. It takes the address, the certificate and
 // the token from node.json, so that nobody has to type them. Anyone who can read the token file may
 // use the token.
-func (n *nodeClient) connectLocal(token string) (*client.Client, error) {
-	path := n.nodeFile
-	if path == "" {
-		path = defaultNodeFile()
+func (n *nodeClient) connectLocal(ctx context.Context, token string) (*client.Client, error) {
+	path := nodeFilePath(ctx, n.nodeFile)
+	if n.nodeFile == "" {
 		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
-			c := client.New(defaultNodeURL, token)
+			c := newClient(ctx, defaultNodeURL, token)
 			c.Name = operatorName()
 			c.HTTP.Transport = defaultURLTransport{RoundTripper: c.HTTP.Transport, path: path, statErr: err}
 			return c, nil
@@ -40,17 +40,17 @@ func (n *nodeClient) connectLocal(token string) (*client.Client, error) {
 			hint: "--url names it without node.json",
 		}
 	}
-	return n.localClient(local, token)
+	return n.localClient(ctx, local, token)
 }
 
 // localClient returns a client for the node that local describes. An empty token stands for the
 // node's own token.
-func (n *nodeClient) localClient(local *settings.Node, token string) (*client.Client, error) {
+func (n *nodeClient) localClient(ctx context.Context, local *settings.Node, token string) (*client.Client, error) {
 	n.localNode = local
 	if token == "" {
 		token = local.LocalToken()
 	}
-	c := client.New(local.LocalURL(), token)
+	c := newClient(ctx, local.LocalURL(), token)
 	c.Name = operatorName()
 	config, err := local.LocalTLS()
 	if err != nil {

@@ -74,7 +74,8 @@ func TestALeaderOfAPrivateAuthorityIsThere(t *testing.T) {
 		}
 	}))
 	t.Cleanup(srv.Close)
-	if got := findLeaderAmongOthers(v1.Status{Node: "n2", Members: []v1.Member{{Node: "n1", URL: srv.URL}, {Node: "n2", URL: srv.URL}}}); got != "n1" {
+	if got := findLeaderAmongOthers(t.Context(),
+		v1.Status{Node: "n2", Members: []v1.Member{{Node: "n1", URL: srv.URL}, {Node: "n2", URL: srv.URL}}}); got != "n1" {
 		t.Errorf("got %q, want n1", got)
 	}
 }

@@ -56,7 +56,7 @@ func live(t *testing.T) *demoEnvironment {
 // typed runs one command as typed at a terminal, with the answer that is typed when it asks.
 func typed(answer string, args ...string) (out, errs string, code int) {
 	var o, e bytes.Buffer
-	code = Run(context.Background(), terminal{strings.NewReader(answer), &o, &e}, args)
+	code = Run(context.Background(), Env{In: strings.NewReader(answer), Out: &o, Err: &e}, args)
 	return o.String(), e.String(), code
 }
 

@@ -28,8 +28,8 @@ func newOutboxListCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "list the close requests"}
 	settled := cmd.Flags().Bool("settled", false,
 		"also show the last 100 finished requests with their outcome; --json always has them")
-	return readCommand(cmd, func(t terminal, n *nodeClient, _ string) error {
-		list, err := n.Outbox(context.Background())
+	return readCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, _ string) error {
+		list, err := n.Outbox(ctx)
 		if err != nil {
 			return err
 		}

@@ -19,7 +19,9 @@ import (
 func packageCommands() []*cobra.Command {
 	await := &cobra.Command{Use: "package-await", Hidden: true}
 	name := await.Flags().String("service", service.DefaultName, "`NAME` the service that is to be restarted")
-	await.RunE = func(cmd *cobra.Command, _ []string) error { return waitForOtherNodes(terminalOf(cmd), *name) }
+	await.RunE = func(cmd *cobra.Command, _ []string) error {
+		return waitForOtherNodes(cmd.Context(), terminalOf(cmd), *name)
+	}
 
 	man := &cobra.Command{Use: "package-man DIR", Hidden: true}
 	man.RunE = func(cmd *cobra.Command, args []string) error { return writeManPages(cmd.Root(), args[0]) }
@@ -33,7 +35,7 @@ const otherNodesTimeout = 30 * time.Second
 // waitForOtherNodes waits until the cluster can spare this node, so that the nodes restart one at a
 // time if all machines are upgraded together. It gives up after otherNodesTimeout, so that an
 // unhealthy cluster does not block the upgrade. It fails only if the node must not be restarted.
-func waitForOtherNodes(t terminal, serviceName string) error {
+func waitForOtherNodes(ctx context.Context, t terminal, serviceName string) error {
 	unit, isNode := service.InstalledUnit(serviceName)
 	if !isNode && serviceName != service.DefaultName {
 		return nil // normally an SDK gateway
@@ -44,17 +46,17 @@ func waitForOtherNodes(t terminal, serviceName string) error {
 
 	n := nodeClient{nodeFile: unit.NodeFile}
 	var err error
-	n.Client, err = n.connect(t)
+	n.Client, err = n.connect(ctx, t)
 	if err != nil {
 		fmt.Fprintln(t.err, "The other nodes were not asked:", v1.Harmless(err.Error()))
 		return nil
 	}
 
-	return awaitRestartTurn(t, &n)
+	return awaitRestartTurn(ctx, t, &n)
 }
 
-func awaitRestartTurn(t terminal, n *nodeClient) error {
-	ctx, cancel := context.WithTimeout(context.Background(), otherNodesTimeout)
+func awaitRestartTurn(ctx context.Context, t terminal, n *nodeClient) error {
+	ctx, cancel := context.WithTimeout(ctx, otherNodesTimeout)
 	defer cancel()
 	announced := false
 	for {

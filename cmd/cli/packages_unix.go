@@ -27,9 +27,9 @@ func adoptExistingNode(cmd *cobra.Command, _ []string) error {
 	}
 	paths := settingsPaths{node: oldUnit.NodeFile, cluster: oldUnit.ConfigFile}
 	spec := service.Spec{Name: service.DefaultName, ConfigFile: paths.cluster}
-	paths.applyDefaults()
+	paths.applyDefaults(cmd.Context())
 	if err := fillNodeSpec(&spec, paths); err != nil {
 		return err
 	}
-	return installService(t, spec, "", false)
+	return installService(cmd.Context(), t, spec, "", false)
 }

@@ -70,16 +70,16 @@ func packageCommand(name string, do func(context.Context, service.Spec, func(str
 		if err != nil {
 			return fmt.Errorf("find this program: %w", err)
 		}
-		home := filepath.Dir(defaultNodeFile())
+		home := filepath.Dir(serviceNodeFile())
 		s := service.Spec{
 			Name:     service.DefaultName,
 			Program:  program,
-			NodeFile: defaultNodeFile(),
+			NodeFile: serviceNodeFile(),
 			Home:     home,
 			DataDir:  filepath.Join(home, "data"),
 			Ports:    []string{"8085", "8086"},
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), installTimeout)
+		ctx, cancel := context.WithTimeout(cmd.Context(), installTimeout)
 		defer cancel()
 		return do(ctx, s, func(step string) { fmt.Fprintln(cmd.OutOrStdout(), step) })
 	}

@@ -54,14 +54,14 @@ to the end of the outbox.`,
 		Example: `  scomconnector parked retry 00c0ffee00c0ffee --token-file operator-token`,
 	}
 	all := cmd.Flags().Bool("all", false, "retry all parked close requests, after confirmation")
-	return changeCommand(cmd, func(t terminal, n *nodeClient, key string) error {
+	return changeCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, key string) error {
 		if hasKey := key != ""; hasKey == *all {
 			return usageError{errors.New("parked retry needs KEY or --all")}
 		}
 		if *all {
-			return retryAllRequests(t, n)
+			return retryAllRequests(ctx, t, n)
 		}
-		return retryParked(t, n, key)
+		return retryParked(ctx, t, n, key)
 	})
 }
 
@@ -81,24 +81,24 @@ type parkedLists struct {
 	Retrying v1.SetAside        `json:"setAside"` // rejected alerts that may be parked soon
 }
 
-func fetchParked(n *nodeClient) (parkedLists, error) {
-	events, err := n.Parked(context.Background())
+func fetchParked(ctx context.Context, n *nodeClient) (parkedLists, error) {
+	events, err := n.Parked(ctx)
 	if err != nil {
 		return parkedLists{}, err
 	}
-	requests, err := n.ParkedRequests(context.Background())
+	requests, err := n.ParkedRequests(ctx)
 	if err != nil {
 		return parkedLists{}, err
 	}
 	return parkedLists{ParkedList: v1.ParkedList{Count: len(events), Entries: events}, Requests: requests}, nil
 }
 
-func listParked(t terminal, n *nodeClient, _ string) error {
-	all, err := fetchParked(n)
+func listParked(ctx context.Context, t terminal, n *nodeClient, _ string) error {
+	all, err := fetchParked(ctx, n)
 	if err != nil {
 		return err
 	}
-	status, err := n.Status(context.Background())
+	status, err := n.Status(ctx)
 	if err != nil {
 		return err
 	}
@@ -180,8 +180,8 @@ type parkedItem struct {
 
 // findParked finds the parked event or close request with this key. A key that several pipelines
 // have must be written as PIPELINE/KEY.
-func findParked(n *nodeClient, key string) (parkedItem, error) {
-	all, err := fetchParked(n)
+func findParked(ctx context.Context, n *nodeClient, key string) (parkedItem, error) {
+	all, err := fetchParked(ctx, n)
 	if err != nil {
 		return parkedItem{}, err
 	}
@@ -214,8 +214,8 @@ func findParked(n *nodeClient, key string) (parkedItem, error) {
 	return found[0], nil
 }
 
-func showParked(t terminal, n *nodeClient, key string) error {
-	item, err := findParked(n, key)
+func showParked(ctx context.Context, t terminal, n *nodeClient, key string) error {
+	item, err := findParked(ctx, n, key)
 	if err != nil {
 		return err
 	}
@@ -226,7 +226,7 @@ func showParked(t terminal, n *nodeClient, key string) error {
 		item.printDetails(t)
 		return nil
 	}
-	stored, err := n.ParkedPayload(context.Background(), item.event.Pipeline, item.event.Key)
+	stored, err := n.ParkedPayload(ctx, item.event.Pipeline, item.event.Key)
 	if err != nil {
 		return err
 	}
@@ -263,27 +263,28 @@ func (p parkedItem) printDetails(t terminal) {
 	}
 }
 
-func removeParked(t terminal, n *nodeClient, key string) error {
-	item, err := findParked(n, key)
+func removeParked(ctx context.Context, t terminal, n *nodeClient, key string) error {
+	item, err := findParked(ctx, n, key)
 	if err != nil {
 		return err
 	}
 
 	if r := item.request; r != nil {
-		if err := n.confirmPlan(t, "remove-request", url.Values{"id": {r.ID}}, "Remove it?"); err != nil {
+		if err := n.confirmPlan(ctx, t, "remove-request", url.Values{"id": {r.ID}}, "Remove it?"); err != nil {
 			return err
 		}
-		if err := n.RemoveRequest(context.Background(), r.ID); err != nil {
+		if err := n.RemoveRequest(ctx, r.ID); err != nil {
 			return err
 		}
 		return n.printResult(t, r, "Removed the close request "+r.ID+".")
 	}
 
 	e := item.event
-	if err := n.confirmPlan(t, "remove-alert", url.Values{"pipeline": {e.Pipeline}, "key": {e.Key}}, "Remove it?"); err != nil {
+	if err := n.confirmPlan(ctx, t, "remove-alert", url.Values{"pipeline": {e.Pipeline},
+		"key": {e.Key}}, "Remove it?"); err != nil {
 		return err
 	}
-	if err := n.RemoveParked(context.Background(), e.Pipeline, e.Key); err != nil {
+	if err := n.RemoveParked(ctx, e.Pipeline, e.Key); err != nil {
 		return err
 	}
 	return n.printResult(t, e, fmt.Sprintf("Removed %s from %s.", e.Key, e.Pipeline))

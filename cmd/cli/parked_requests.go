@@ -44,16 +44,16 @@ func requestDetails(r *v1.ParkedRequest) [][2]string {
 	return lines
 }
 
-func retryParked(t terminal, n *nodeClient, key string) error {
-	item, err := findParked(n, key)
+func retryParked(ctx context.Context, t terminal, n *nodeClient, key string) error {
+	item, err := findParked(ctx, n, key)
 	if err != nil {
 		return err
 	}
 	if item.event != nil {
-		return retryEvent(t, n, item.event)
+		return retryEvent(ctx, t, n, item.event)
 	}
-	n.announcePlan(t, "retry-request", url.Values{"id": {item.request.ID}})
-	if err := n.RetryRequest(context.Background(), item.request.ID); err != nil {
+	n.announcePlan(ctx, t, "retry-request", url.Values{"id": {item.request.ID}})
+	if err := n.RetryRequest(ctx, item.request.ID); err != nil {
 		return err
 	}
 	return n.printResult(t, item.request,
@@ -61,9 +61,9 @@ func retryParked(t terminal, n *nodeClient, key string) error {
 			item.request.ID))
 }
 
-func retryEvent(t terminal, n *nodeClient, e *v1.ParkedEntry) error {
-	n.announcePlan(t, "retry-alert", url.Values{"pipeline": {e.Pipeline}, "key": {e.Key}})
-	r, err := n.RetryParked(context.Background(), e.Pipeline, e.Key)
+func retryEvent(ctx context.Context, t terminal, n *nodeClient, e *v1.ParkedEntry) error {
+	n.announcePlan(ctx, t, "retry-alert", url.Values{"pipeline": {e.Pipeline}, "key": {e.Key}})
+	r, err := n.RetryParked(ctx, e.Pipeline, e.Key)
 	if err != nil {
 		return err
 	}
@@ -76,8 +76,8 @@ func retryEvent(t terminal, n *nodeClient, e *v1.ParkedEntry) error {
 
 // retryAllRequests retries all parked close requests. It begins with the oldest, so that the
 // requests for one alert keep their order.
-func retryAllRequests(t terminal, n *nodeClient) error {
-	requests, err := n.ParkedRequests(context.Background())
+func retryAllRequests(ctx context.Context, t terminal, n *nodeClient) error {
+	requests, err := n.ParkedRequests(ctx)
 	if err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func retryAllRequests(t terminal, n *nodeClient) error {
 	slices.Reverse(requests)
 	retried := make([]v1.ParkedRequest, 0, len(requests))
 	for i, r := range requests {
-		err := n.RetryRequest(context.Background(), r.ID)
+		err := n.RetryRequest(ctx, r.ID)
 		// Another operator may have retried or removed it already.
 		if isNotFound(err) {
 			continue

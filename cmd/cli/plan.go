@@ -12,8 +12,8 @@ import (
 
 // confirmPlan prints the node's plan for an order, and asks for confirmation. It returns nil if the
 // order may be sent, and the node's reason if the node would reject it.
-func (n *nodeClient) confirmPlan(t terminal, action string, order url.Values, question string) error {
-	plan, err := n.Plan(context.Background(), action, order)
+func (n *nodeClient) confirmPlan(ctx context.Context, t terminal, action string, order url.Values, question string) error {
+	plan, err := n.Plan(ctx, action, order)
 	if isNotFound(err) { // a node of the previous release, which still judges the order itself
 		fmt.Fprintln(t.err, "warning: this node cannot show what the command will do; is it older than this program?")
 	} else if err != nil {
@@ -31,11 +31,11 @@ func (n *nodeClient) confirmPlan(t terminal, action string, order url.Values, qu
 
 // announcePlan prints the node's plan for an order that needs no confirmation, unless a script runs
 // the command. It leaves any error to the order, whose rejection the node audits.
-func (n *nodeClient) announcePlan(t terminal, action string, order url.Values) {
+func (n *nodeClient) announcePlan(ctx context.Context, t terminal, action string, order url.Values) {
 	if n.json || !t.canPrompt() {
 		return
 	}
-	if plan, err := n.Plan(context.Background(), action, order); err == nil && plan.Refusal == nil {
+	if plan, err := n.Plan(ctx, action, order); err == nil && plan.Refusal == nil {
 		fmt.Fprintln(t.out, "If the node accepts this:")
 		printPlan(t, plan)
 		fmt.Fprintln(t.out)

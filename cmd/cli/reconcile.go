@@ -33,12 +33,12 @@ func newReconcileConfirmCommand() *cobra.Command {
 		Long:    `Closes the missing alerts at the destinations, and accepts the skipped ones; run it on the leader.`,
 		Example: `  scomconnector reconcile confirm`,
 	}
-	return changeCommand(cmd, func(t terminal, n *nodeClient, _ string) error {
+	return changeCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, _ string) error {
 		const question = "Close at the destinations all alerts that the last reconcile found missing, and leave unsent any that were skipped after a restore?"
 		if err := n.confirm(t, question); err != nil {
 			return err
 		}
-		confirmed, err := n.Confirm(context.Background())
+		confirmed, err := n.Confirm(ctx)
 		if err != nil {
 			return err
 		}

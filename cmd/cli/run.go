@@ -45,7 +45,7 @@ SIGTERM. As a service it logs to DataDir/logs unless node.json has a Log.File.`,
 	}
 	f := settingsPathFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		f.applyDefaults()
+		f.applyDefaults(cmd.Context())
 		return service.Run(func(ctx context.Context, s service.Starter) error { return f.runNode(ctx, terminalOf(cmd), s) })
 	}
 	return cmd
@@ -80,7 +80,7 @@ func (f settingsPaths) runNode(ctx context.Context, t terminal, starter service.
 	opts.Audit = log.Audit()
 	opts.LogLevels = log
 	opts.Supervisor = starter.Supervisor
-	opts.Reload = func() error { return reloadOwnFile(opts.Node, opts.Audit, true) }
+	opts.Reload = func() error { return reloadOwnFile(ctx, opts.Node, opts.Audit, true) }
 	if file := opts.Node.Log.File; file != "" {
 		if err := logging.SetCrashOutput(filepath.Dir(file)); err != nil {
 			opts.Log.Warn("cannot save the stack of a crash next to the log", "error", err)

@@ -60,7 +60,7 @@ makes it, only the owner of the node's folder.`,
 	}
 	node := nodeFileFlag(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return secretKeygen(terminalOf(cmd), secretKeyFile(*node))
+		return secretKeygen(terminalOf(cmd), secretKeyFile(nodeFilePath(cmd.Context(), *node)))
 	}
 	return cmd
 }
@@ -78,7 +78,7 @@ value for the settings. It is sealed (encrypted) for this machine's key and thos
 	node := nodeFileFlag(flags)
 	flags.Var(&to, "for", "`KEY` the public key of another node (age1...); may be repeated")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return secretSeal(terminalOf(cmd), secretKeyFile(*node), to)
+		return secretSeal(terminalOf(cmd), secretKeyFile(nodeFilePath(cmd.Context(), *node)), to)
 	}
 	return cmd
 }

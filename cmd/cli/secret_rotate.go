@@ -27,16 +27,16 @@ type rotateResult struct {
 // secretRotate adds a new key to the local node, and then encrypts the settings' secrets again.
 // Both steps are atomic, and neither makes a secret unreadable for any node. No private key leaves
 // its node, because each node encrypts for the others' public keys.
-func secretRotate(t terminal, n *nodeClient, _ string) error {
+func secretRotate(ctx context.Context, t terminal, n *nodeClient, _ string) error {
 	if n.localNode == nil {
 		return usageError{errors.New(
 			"secret rotate is for this machine's node: run it with sudo, name its node.json with --node, and leave out --url")}
 	}
-	if err := n.rejectWitness(); err != nil {
+	if err := n.rejectWitness(ctx); err != nil {
 		return err
 	}
 
-	current, err := n.Settings(context.Background(), 0)
+	current, err := n.Settings(ctx, 0)
 	if err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func secretRotate(t terminal, n *nodeClient, _ string) error {
 			hint: "run this command as root or administrator",
 		}
 	}
-	others, err := otherKeyHolders(n)
+	others, err := otherKeyHolders(ctx, n)
 	if err != nil {
 		return err
 	}
@@ -62,10 +62,10 @@ func secretRotate(t terminal, n *nodeClient, _ string) error {
 	}
 	spoolAuditEntry(t, n.localNode, "secret rotate: new key "+result.PublicKey)
 
-	err = result.reseal(t, n)
+	err = result.reseal(ctx, t, n)
 	// The settings have changed meanwhile, for example because the other node has rotated its key.
 	if apiErr, is := errors.AsType[*client.Error](err); is && apiErr.Code == http.StatusPreconditionFailed {
-		err = result.reseal(t, n)
+		err = result.reseal(ctx, t, n)
 	}
 	if err != nil {
 		return hintedError{
@@ -90,8 +90,8 @@ func rotationError(err error) error {
 
 // otherKeyHolders returns the public keys of the other members that need secrets. An unknown key is
 // an error, because that member could no longer decrypt any secret.
-func otherKeyHolders(n *nodeClient) ([]v1.MemberKey, error) {
-	members, err := n.PublicKeys(context.Background())
+func otherKeyHolders(ctx context.Context, n *nodeClient) ([]v1.MemberKey, error) {
+	members, err := n.PublicKeys(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -116,12 +116,12 @@ func otherKeyHolders(n *nodeClient) ([]v1.MemberKey, error) {
 // reseal encrypts the settings' secrets for the current keys, and applies the result. It reads the
 // settings before the keys, so that the change is rejected as outdated if the other node rotates in
 // between.
-func (r *rotateResult) reseal(t terminal, n *nodeClient) error {
-	current, err := n.Settings(context.Background(), 0)
+func (r *rotateResult) reseal(ctx context.Context, t terminal, n *nodeClient) error {
+	current, err := n.Settings(ctx, 0)
 	if err != nil {
 		return err
 	}
-	others, err := otherKeyHolders(n)
+	others, err := otherKeyHolders(ctx, n)
 	if err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func (r *rotateResult) reseal(t terminal, n *nodeClient) error {
 	for _, field := range fields {
 		r.Keys = append(r.Keys, field.Key)
 	}
-	r.SettingsApplied, err = n.applySettings(t, settings.WithSecrets([]byte(current.Text), fields), current.Version, 0)
+	r.SettingsApplied, err = n.applySettings(ctx, t, settings.WithSecrets([]byte(current.Text), fields), current.Version, 0)
 	return err
 }
 

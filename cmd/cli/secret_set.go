@@ -23,7 +23,7 @@ type secretSetResult struct {
 
 // secretSet changes a secret on all nodes. It encrypts the secret locally, so that the secret does
 // not travel to the node in plain text.
-func secretSet(t terminal, n *nodeClient, key string, force bool) error {
+func secretSet(ctx context.Context, t terminal, n *nodeClient, key string, force bool) error {
 	if strings.EqualFold(strings.TrimSpace(key), "Etcd.Password") {
 		return hintedError{
 			err:  errors.New("the key Etcd.Password is in each node's node.json, which the cluster does not share"),
@@ -31,7 +31,6 @@ func secretSet(t terminal, n *nodeClient, key string, force bool) error {
 		}
 	}
 
-	ctx := context.Background()
 	current, err := n.Settings(ctx, 0)
 	if err != nil {
 		return err
@@ -45,11 +44,11 @@ func secretSet(t terminal, n *nodeClient, key string, force bool) error {
 		}
 	}
 
-	recipients, nodes, err := fetchRecipients(t, n)
+	recipients, nodes, err := fetchRecipients(ctx, t, n)
 	if err != nil {
 		return err
 	}
-	proxies, err := planProxies(t, n, []byte(current.Text), fields)
+	proxies, err := planProxies(ctx, t, n, []byte(current.Text), fields)
 	if err != nil {
 		return err
 	}
@@ -71,7 +70,7 @@ func secretSet(t terminal, n *nodeClient, key string, force bool) error {
 	for i := range fields {
 		fields[i].Reference = sealed
 	}
-	if err := proxies.setPassword(n, sealed); err != nil {
+	if err := proxies.setPassword(ctx, n, sealed); err != nil {
 		return err
 	}
 	fields = append(fields, proxies.fields...)
@@ -79,7 +78,7 @@ func secretSet(t terminal, n *nodeClient, key string, force bool) error {
 	result := secretSetResult{EncryptedFor: nodes}
 	result.Keys = lists.Map(fields, func(field settings.SecretField) string { return field.Key })
 	text := settings.WithSecrets([]byte(current.Text), fields)
-	preview := n.previewAndWarn(t, text)
+	preview := n.previewAndWarn(ctx, t, text)
 	if !n.json {
 		printMoves(t.out, preview.Moves)
 	}
@@ -89,11 +88,11 @@ func secretSet(t terminal, n *nodeClient, key string, force bool) error {
 		}
 	}
 
-	result.Tests, err = n.testServers(t, text, force)
+	result.Tests, err = n.testServers(ctx, t, text, force)
 	if err != nil {
 		return err
 	}
-	result.SettingsApplied, err = n.applySettings(t, text, current.Version, 0)
+	result.SettingsApplied, err = n.applySettings(ctx, t, text, current.Version, 0)
 	if err != nil {
 		return err
 	}
@@ -134,13 +133,15 @@ type accountProxies struct {
 // planProxies finds the ProxyUrls that need the changed SCOM password too, and warns about those
 // that cannot be changed. It queries the node, because only a node can read the account in a
 // ProxyUrl.
-func planProxies(t terminal, n *nodeClient, text []byte, changed []settings.SecretField) (accountProxies, error) {
+func planProxies(
+	ctx context.Context, t terminal, n *nodeClient, text []byte, changed []settings.SecretField,
+) (accountProxies, error) {
 	i := slices.IndexFunc(changed, settings.SecretField.IsScomPassword)
 	if i < 0 {
 		return accountProxies{}, nil
 	}
 	plan := accountProxies{key: changed[i].Key}
-	all, err := n.ProxyPasswords(context.Background(), v1.ProxyPasswordOrder{Key: plan.key})
+	all, err := n.ProxyPasswords(ctx, v1.ProxyPasswordOrder{Key: plan.key})
 	if err != nil {
 		return plan, err
 	}
@@ -166,11 +167,11 @@ var errProxiesChanged = hintedError{
 
 // setPassword has the node put the sealed password into each ProxyUrl, and stores the results in
 // the fields' Reference.
-func (a accountProxies) setPassword(n *nodeClient, sealed string) error {
+func (a accountProxies) setPassword(ctx context.Context, n *nodeClient, sealed string) error {
 	if len(a.fields) == 0 {
 		return nil
 	}
-	all, err := n.ProxyPasswords(context.Background(), v1.ProxyPasswordOrder{Key: a.key, Password: sealed})
+	all, err := n.ProxyPasswords(ctx, v1.ProxyPasswordOrder{Key: a.key, Password: sealed})
 	if err != nil {
 		return err
 	}
@@ -189,8 +190,10 @@ func (a accountProxies) setPassword(n *nodeClient, sealed string) error {
 //
 // Without Tls, an attacker on the network could swap these keys. The manual therefore says to run
 // the command on a node or over HTTPS.
-func fetchRecipients(t terminal, n *nodeClient) (recipients []age.Recipient, nodes []string, err error) {
-	members, err := n.PublicKeys(context.Background())
+func fetchRecipients(
+	ctx context.Context, t terminal, n *nodeClient,
+) (recipients []age.Recipient, nodes []string, err error) {
+	members, err := n.PublicKeys(ctx)
 	if err != nil {
 		return nil, nil, err
 	}

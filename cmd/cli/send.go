@@ -50,12 +50,12 @@ Exit code: 0 if it is delivered, 1 if not or not yet; with --open or --ended, 0 
 		}
 		return nil
 	}
-	return changeCommand(cmd, func(t terminal, n *nodeClient, id string) error {
+	return changeCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, id string) error {
 		if id == "" {
-			return sendOpen(t, n, v1.OpenOrder{Destination: *to, Ended: *ended, DryRun: true})
+			return sendOpen(ctx, t, n, v1.OpenOrder{Destination: *to, Ended: *ended, DryRun: true})
 		}
-		n.announcePlan(t, "send", url.Values{"id": {id}, "destination": {*to}})
-		sent, err := n.Send(context.Background(), v1.SendOrder{Alert: id, Destination: *to})
+		n.announcePlan(ctx, t, "send", url.Values{"id": {id}, "destination": {*to}})
+		sent, err := n.Send(ctx, v1.SendOrder{Alert: id, Destination: *to})
 		if err != nil {
 			return err
 		}
@@ -68,8 +68,8 @@ Exit code: 0 if it is delivered, 1 if not or not yet; with --open or --ended, 0 
 
 // sendOpen implements send --open and send --ended. It counts the alerts with a dry run, asks for
 // confirmation, and then sends the request.
-func sendOpen(t terminal, n *nodeClient, dryRun v1.OpenOrder) error {
-	sent, err := n.SendOpen(context.Background(), dryRun)
+func sendOpen(ctx context.Context, t terminal, n *nodeClient, dryRun v1.OpenOrder) error {
+	sent, err := n.SendOpen(ctx, dryRun)
 	if sent.Uncompared > 0 {
 		fmt.Fprintf(t.err, "warning: SyncBack has %s left to compare, so more may have ended\n",
 			human.Count(sent.Uncompared, "alert", "alerts"))
@@ -95,7 +95,7 @@ func sendOpen(t terminal, n *nodeClient, dryRun v1.OpenOrder) error {
 	if err := n.confirm(t, "Send them?"); err != nil {
 		return err
 	}
-	if sent, err = n.SendOpen(context.Background(), v1.OpenOrder{
+	if sent, err = n.SendOpen(ctx, v1.OpenOrder{
 		Destination: sent.Destination,
 		Ended:       dryRun.Ended,
 	}); err != nil {

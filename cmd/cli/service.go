@@ -67,7 +67,7 @@ it again after a change of DataDir.`,
 		paths.node = cmp.Or(paths.node, nodeFileForService(*name))
 		spec.Name = *name
 		spec.ConfigFile = paths.cluster
-		paths.applyDefaults()
+		paths.applyDefaults(cmd.Context())
 
 		fill := func() error { return fillNodeSpec(&spec, *paths) }
 		if *isGateway {
@@ -76,7 +76,7 @@ it again after a change of DataDir.`,
 		if err := fill(); err != nil {
 			return err
 		}
-		return installService(terminalOf(cmd), spec, *passwordFile, *dryRun)
+		return installService(cmd.Context(), terminalOf(cmd), spec, *passwordFile, *dryRun)
 	}
 	return cmd
 }
@@ -94,7 +94,7 @@ func newServiceUninstallCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return executePlan(terminalOf(cmd), plan, *dryRun, "Removed. Settings and data are still there.")
+		return executePlan(cmd.Context(), terminalOf(cmd), plan, *dryRun, "Removed. Settings and data are still there.")
 	}
 	return cmd
 }
@@ -141,7 +141,7 @@ scomconnector status shows the delivery.`,
 	name, _ := serviceNameFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		t := terminalOf(cmd)
-		ctx, cancel := context.WithTimeout(context.Background(), service.StopTimeout)
+		ctx, cancel := context.WithTimeout(cmd.Context(), service.StopTimeout)
 		defer cancel()
 		running, err := service.HostManager().Running(ctx, *name)
 		if err != nil {
@@ -198,7 +198,7 @@ func nodeFileForService(name string) string {
 	return file
 }
 
-func installService(t terminal, spec service.Spec, passwordFile string, dryRun bool) error {
+func installService(ctx context.Context, t terminal, spec service.Spec, passwordFile string, dryRun bool) error {
 	account := cmp.Or(spec.Account, service.DefaultAccount(spec.Name))
 	if passwordFile != "" {
 		var err error
@@ -214,7 +214,7 @@ func installService(t terminal, spec service.Spec, passwordFile string, dryRun b
 	for _, file := range spec.Readable {
 		fmt.Fprintf(t.err, "the service's account, %s, must be able to read %s\n", account, file)
 	}
-	return executePlan(t, plan, dryRun, "Installed. Start it: "+startCommand(typedProgram(), spec.Name))
+	return executePlan(ctx, t, plan, dryRun, "Installed. Start it: "+startCommand(typedProgram(), spec.Name))
 }
 
 // startCommand returns the command that starts the named service. Unless a Linux package installed
@@ -262,12 +262,12 @@ func fillNodeSpec(spec *service.Spec, paths settingsPaths) error {
 const installTimeout = 2 * time.Minute
 
 // executePlan executes the plan and prints its steps. For a dry run it only prints the plan.
-func executePlan(t terminal, plan service.Plan, dryRun bool, successText string) error {
+func executePlan(ctx context.Context, t terminal, plan service.Plan, dryRun bool, successText string) error {
 	if dryRun {
 		fmt.Fprint(t.out, plan)
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), installTimeout)
+	ctx, cancel := context.WithTimeout(ctx, installTimeout)
 	defer cancel()
 	if err := service.HostManager().Execute(ctx, plan, func(step string) { fmt.Fprintln(t.out, step) }); err != nil {
 		return serviceHint(err)
@@ -290,7 +290,7 @@ func serviceControlCommand(
 		if *isGateway {
 			subject = "SDK gateway"
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), timeout+10*time.Second)
+		ctx, cancel := context.WithTimeout(cmd.Context(), timeout+10*time.Second)
 		defer cancel()
 		if err := do(service.HostManager(), ctx, *name); err != nil {
 			return serviceHint(err)
@@ -314,7 +314,7 @@ func restartService(host service.Manager, ctx context.Context, name string) erro
 func printIfRetired(t terminal, name string) (retired bool) {
 	file := service.NodeFileOf(name)
 	if name == service.DefaultName {
-		file = cmp.Or(file, defaultNodeFile())
+		file = cmp.Or(file, serviceNodeFile())
 	}
 	local, faults := settings.LoadNode(file)
 	if len(faults) > 0 {

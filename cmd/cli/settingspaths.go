@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -14,8 +15,13 @@ import (
 	"scomconnector/deploy/service"
 )
 
-// defaultNodeFile returns the path of node.json that is used without --node.
-func defaultNodeFile() string { return filepath.Join(service.HomeOf(""), "node.json") }
+// nodeFilePath returns the path of node.json. typed is the value of --node, which may be empty.
+func nodeFilePath(ctx context.Context, typed string) string {
+	return cmp.Or(typed, filepath.Join(envOf(ctx).Dir, "node.json"))
+}
+
+// serviceNodeFile returns the path of the default service's node.json.
+func serviceNodeFile() string { return filepath.Join(service.HomeOf(""), "node.json") }
 
 // nodeFileDefaultNote ends the usage text of the flag --node.
 const nodeFileDefaultNote = "(default /etc/scomconnector/node.json, on Windows %ProgramData%\\scomconnector\\node.json)"
@@ -23,9 +29,7 @@ const nodeFileDefaultNote = "(default /etc/scomconnector/node.json, on Windows %
 const nodeFileUsage = "`FILE` this node's settings " + nodeFileDefaultNote
 
 func nodeFileFlag(flags *pflag.FlagSet) *string {
-	file := defaultNodeFile()
-	flags.StringVar(&file, "node", file, nodeFileUsage)
-	return &file
+	return flags.String("node", "", nodeFileUsage)
 }
 
 // settingsPaths holds the paths of node.json and of the cluster's settings file.
@@ -39,8 +43,8 @@ func settingsPathFlags(flags *pflag.FlagSet) *settingsPaths {
 	return &f
 }
 
-func (f *settingsPaths) applyDefaults() {
-	f.node = cmp.Or(f.node, defaultNodeFile())
+func (f *settingsPaths) applyDefaults(ctx context.Context) {
+	f.node = nodeFilePath(ctx, f.node)
 	f.cluster = cmp.Or(f.cluster, filepath.Join(filepath.Dir(f.node), settings.ClusterFileName))
 	// Use the absolute path, so that the file that a message names can be found from any folder.
 	if abs, err := filepath.Abs(f.cluster); err == nil {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -67,7 +66,7 @@ none of the old connector's alerts would be sent, and 1 if it has none to compar
 			"alerts (default "+graze.OpenSCOMAlertsFilter+")")
 	flags.IntVar(&sim.limit, "moogsoft-limit",
 		200, fmt.Sprintf("`N` read at most this many alerts from Moogsoft, up to %d (default 200)", maxMoogsoftAlerts))
-	return changeCommand(cmd, func(t terminal, n *nodeClient, file string) (err error) {
+	return changeCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, file string) (err error) {
 		hasNonNoiseFlags := sim.query.List || sim.query.Alert != "" || moogsoft.url != ""
 		switch {
 		case sim.limit < 1 || sim.limit > maxMoogsoftAlerts:
@@ -95,7 +94,7 @@ none of the old connector's alerts would be sent, and 1 if it has none to compar
 		if err != nil {
 			return err
 		}
-		return sim.run(t, n)
+		return sim.run(ctx, t, n)
 	})
 }
 
@@ -120,13 +119,13 @@ type simulation struct {
 // run simulates through the running node if it can, because the node already has a session with
 // SCOM. Otherwise this process reads SCOM. It also does so for --moogsoft, which needs each alert's
 // event, and for --noise, which would keep the node's session busy for minutes.
-func (s *simulation) run(t terminal, n *nodeClient) error {
-	local, faults := settings.LoadNode(cmp.Or(n.nodeFile, defaultNodeFile()))
+func (s *simulation) run(ctx context.Context, t terminal, n *nodeClient) error {
+	local, faults := settings.LoadNode(nodeFilePath(ctx, n.nodeFile))
 	mustReadDirectly := s.graze.URL != nil || s.noise
 	onlyNodeCanRead := n.url != "" || len(faults) > 0
 	switch {
 	case !mustReadDirectly && onlyNodeCanRead:
-		return s.runThroughNode(t, n)
+		return s.runThroughNode(ctx, t, n)
 	case len(faults) > 0:
 		return hintedError{
 			err:  fmt.Errorf("--moogsoft and --noise need a node's files:\n%w", faults),
@@ -136,18 +135,18 @@ func (s *simulation) run(t terminal, n *nodeClient) error {
 
 	// Check the node's name, because Moogsoft's own SCOM connector may respond on the node's port
 	// until this program replaces it.
-	status, err := n.Status(context.Background())
+	status, err := n.Status(ctx)
 	isExpectedNode := status.Node == local.NodeID || n.url != ""
 	nodeIsRunning := err == nil && isExpectedNode
 	apiErr, _ := errors.AsType[*client.Error](err)
 	needsToken := apiErr != nil && apiErr.Code == http.StatusUnauthorized
 	switch {
 	case !mustReadDirectly && (nodeIsRunning || needsToken):
-		return s.runThroughNode(t, n)
+		return s.runThroughNode(ctx, t, n)
 	case nodeIsRunning:
-		return s.runDirectly(t, n, local, &status)
+		return s.runDirectly(ctx, t, n, local, &status)
 	}
-	return s.runDirectly(t, n, local, nil)
+	return s.runDirectly(ctx, t, n, local, nil)
 }
 
 // isInvalidSettingsError reports whether a node rejected a simulation because of a mistake in the
@@ -157,10 +156,10 @@ func isInvalidSettingsError(err error) bool {
 	return is && apiErr.Cause == v1.CauseInvalidSettings
 }
 
-func (s *simulation) runThroughNode(t terminal, n *nodeClient) error {
+func (s *simulation) runThroughNode(ctx context.Context, t terminal, n *nodeClient) error {
 	text := s.text
 	if s.file == "" {
-		inUse, err := n.Settings(context.Background(), 0)
+		inUse, err := n.Settings(ctx, 0)
 		if err != nil {
 			return err
 		}
@@ -171,10 +170,10 @@ func (s *simulation) runThroughNode(t terminal, n *nodeClient) error {
 		}
 	}
 	if s.file != "" {
-		defer n.previewAndWarn(t, text)
+		defer n.previewAndWarn(ctx, t, text)
 	}
 
-	result, err := n.Simulate(context.Background(), text, s.query)
+	result, err := n.Simulate(ctx, text, s.query)
 	if err != nil {
 		// The node's error has the default file name, and reads as if SCOM were at fault. Parse the
 		// text here to get a better error.
@@ -187,7 +186,7 @@ func (s *simulation) runThroughNode(t terminal, n *nodeClient) error {
 
 	if !n.json {
 		s.print(t, result)
-		s.printDiffNotes(t, n)
+		s.printDiffNotes(ctx, t, n)
 	} else if err := printJSON(t, result); err != nil {
 		return err
 	}
@@ -196,11 +195,11 @@ func (s *simulation) runThroughNode(t terminal, n *nodeClient) error {
 
 // printDiffNotes prints the notes that config diff would print, such as warnings about a new
 // Filter.
-func (s *simulation) printDiffNotes(t terminal, n *nodeClient) {
+func (s *simulation) printDiffNotes(ctx context.Context, t terminal, n *nodeClient) {
 	if s.file == "" {
 		return
 	}
-	if p, err := newChangeFromText(n, s.file, s.text); err == nil {
+	if p, err := newChangeFromText(ctx, n, s.file, s.text); err == nil {
 		printNotes(t, p.diff)
 	}
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/signal"
 	"path/filepath"
 	"strings"
 	"time"
@@ -41,7 +39,9 @@ type directResult struct {
 
 // runDirectly simulates by reading SCOM from this process. status is the running node's status, or
 // nil if that cannot be read, for example because the node is stopped or requires a token.
-func (s *simulation) runDirectly(t terminal, n *nodeClient, local *settings.Node, status *v1.Status) error {
+func (s *simulation) runDirectly(
+	ctx context.Context, t terminal, n *nodeClient, local *settings.Node, status *v1.Status,
+) error {
 	if local.Role == cluster.Witness {
 		return hintedError{
 			err:  errors.New("a witness has no account for SCOM"),
@@ -63,7 +63,7 @@ func (s *simulation) runDirectly(t terminal, n *nodeClient, local *settings.Node
 		return err
 	}
 
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt) // catch Ctrl-C, in order to log off from SCOM
+	ctx, stop := untilInterrupt(ctx) // catch Ctrl-C, in order to log off from SCOM
 	defer stop()
 	progress := newProgressLine(t.err)
 	if s.noise {

@@ -27,8 +27,8 @@ pipelines. Times are in UTC.
 Exit code: 0 also if something is wrong; 1 if the node is unreachable.`,
 		Example: `  scomconnector status --url https://scomc1:8085 --ca cluster-ca.crt --token-file read-token`,
 	}
-	return readCommand(cmd, func(t terminal, n *nodeClient, _ string) error {
-		s, err := n.Status(context.Background())
+	return readCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, _ string) error {
+		s, err := n.Status(ctx)
 		if err != nil {
 			return err
 		}

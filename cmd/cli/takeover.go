@@ -32,24 +32,26 @@ Exit code: 0 once the node is the leader, also if it already was; 1 if it was re
   scomconnector takeover --force --yes --url https://scomc2:8085 --ca cluster-ca.crt --token-file operator-token`,
 	}
 	force := cmd.Flags().Bool("force", false, "take over despite warnings, such as that this node lacks data")
-	return changeCommand(cmd, func(t terminal, n *nodeClient, _ string) error { return takeOver(t, n, *force) })
+	return changeCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, _ string) error {
+		return takeOver(ctx, t, n, *force)
+	})
 }
 
 // memberQueryTimeout is how long to wait for another member's response. A member that is down may
 // use all of it.
 const memberQueryTimeout = 5 * time.Second
 
-func takeOver(t terminal, n *nodeClient, force bool) error {
-	status, err := n.Status(context.Background())
+func takeOver(ctx context.Context, t terminal, n *nodeClient, force bool) error {
+	status, err := n.Status(ctx)
 	if err != nil {
 		return err
 	}
 	leadership := v1.Leadership{Leader: status.Leader, Maintenance: status.Maintenance}
 	if status.Leader != status.Node {
-		if err := n.confirmTakeover(t, status, force); err != nil {
+		if err := n.confirmTakeover(ctx, t, status, force); err != nil {
 			return err
 		}
-		if leadership, err = n.TakeOver(context.Background(), v1.TakeoverOrder{Force: force}); err != nil {
+		if leadership, err = n.TakeOver(ctx, v1.TakeoverOrder{Force: force}); err != nil {
 			return err
 		}
 	}
@@ -74,22 +76,23 @@ func takeOver(t terminal, n *nodeClient, force bool) error {
 
 // confirmTakeover returns nil if the takeover may proceed. It adds one check to the node's own,
 // because this machine may reach a leader from which the node is cut off.
-func (n *nodeClient) confirmTakeover(t terminal, status v1.Status, force bool) error {
-	if leader := findLeaderAmongOthers(status); leader != "" {
+func (n *nodeClient) confirmTakeover(ctx context.Context, t terminal, status v1.Status, force bool) error {
+	if leader := findLeaderAmongOthers(ctx, status); leader != "" {
 		return hintedError{
 			err:  fmt.Errorf("the cluster has a leader: %s", leader),
 			hint: "there is nothing to take over: scomconnector transfer makes another node the leader, and maintenance prepares one for a stop",
 		}
 	}
-	return n.confirmPlan(t, "takeover", url.Values{"force": {strconv.FormatBool(force)}}, "Take over on "+status.Node+"?")
+	return n.confirmPlan(ctx, t, "takeover", url.Values{"force": {strconv.FormatBool(force)}},
+		"Take over on "+status.Node+"?")
 }
 
 // findLeaderAmongOthers queries the other members, and describes the leader if one of them leads or
 // reports a leader. Otherwise it returns "". It sends no token, because the token is meant only for
 // the node that the user connected to.
-func findLeaderAmongOthers(s v1.Status) string {
+func findLeaderAmongOthers(ctx context.Context, s v1.Status) string {
 	others := slices.DeleteFunc(slices.Clone(s.Members), func(m v1.Member) bool { return m.Node == s.Node })
-	return cmp.Or(queryMembers(context.Background(), others, queryLeader)...)
+	return cmp.Or(queryMembers(ctx, others, queryLeader)...)
 }
 
 // queryMembers calls query for all members concurrently, and returns the results in the members'
@@ -111,8 +114,8 @@ func queryMembers(ctx context.Context, members []v1.Member, query func(context.C
 // newUnverifiedClient returns a client that sends no token and accepts any certificate, so that it
 // can reach a member whose CA is unknown here. Use its responses only to prevent an action, never
 // to permit one.
-func newUnverifiedClient(base string) *client.Client {
-	c := client.New(base, "")
+func newUnverifiedClient(ctx context.Context, base string) *client.Client {
+	c := newClient(ctx, base, "")
 	c.Trust(&tls.Config{InsecureSkipVerify: true})
 	return c
 }
@@ -120,7 +123,7 @@ func newUnverifiedClient(base string) *client.Client {
 // queryLeader describes the leader as m reports it. It returns "" if m has no leader or does not
 // respond, and also if m is not the leader and requires a token for its status.
 func queryLeader(ctx context.Context, m v1.Member) string {
-	c := newUnverifiedClient(m.URL)
+	c := newUnverifiedClient(ctx, m.URL)
 	leading, err := c.Leads(ctx)
 	switch {
 	case err != nil: // expected, because a takeover follows an outage

@@ -39,7 +39,7 @@ Exit code: 0 if the search ran, even if nothing matched.`,
 	from := flags.String("from", "", "`TIME` search from this time: "+typedtime.PastForms)
 	to := flags.String("to", "", "`TIME` search up to this time")
 	outcome := flags.String("what", "", "`OUTCOME` filter by one of the outcomes above")
-	return readCommand(cmd, func(t terminal, n *nodeClient, text string) error {
+	return readCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, text string) error {
 		query := v1.TraceQuery{Text: text, What: cmp.Or(outcomeAliases[*outcome], *outcome)}
 		if query.What != "" && !slices.Contains(v1.Traces, query.What) {
 			return usageError{fmt.Errorf("--what %q: must be one of %s", clip(query.What, 40), strings.Join(v1.Traces, ", "))}
@@ -68,7 +68,7 @@ Exit code: 0 if the search ran, even if nothing matched.`,
 		zone, offset := time.Now().Zone()
 		query.Zone = zone
 		query.Offset = offset / 60
-		found, err := n.Trace(context.Background(), query)
+		found, err := n.Trace(ctx, query)
 		if err != nil {
 			return err
 		}

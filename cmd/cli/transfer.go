@@ -29,13 +29,13 @@ Exit code: 0 once that node is the leader; 1 if it was refused.`,
 		"`NODE` the same as NODE: the new leader or its host; not needed if there is only one standby")
 	flags.BoolVar(&request.Force, "force", false,
 		"even if that node cannot reach SCOM or a destination, or has a different password; all other checks still apply")
-	return changeCommand(cmd, func(t terminal, n *nodeClient, to string) error {
+	return changeCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, to string) error {
 		request.To = cmp.Or(request.To, to)
 		if to != "" && to != request.To {
 			return usageError{errors.New("name the new leader only once")}
 		}
-		n.announcePlan(t, "transfer", url.Values{"to": {request.To}, "force": {strconv.FormatBool(request.Force)}})
-		leadership, err := n.Transfer(context.Background(), request)
+		n.announcePlan(ctx, t, "transfer", url.Values{"to": {request.To}, "force": {strconv.FormatBool(request.Force)}})
+		leadership, err := n.Transfer(ctx, request)
 		if err != nil {
 			return err
 		}

@@ -29,16 +29,16 @@ Exit code: 0 if it works, 1 if it fails or could not be retried.`,
 	unlocked := cmd.Flags().Bool("unlocked",
 		false, "confirm that the account was unlocked, or its password corrected in the directory. "+
 			"This resets the count of rejected logons")
-	return readCommand(cmd, func(t terminal, n *nodeClient, target string) error {
+	return readCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, target string) error {
 		request := v1.TryOrder{What: target, Unlocked: *unlocked}
 		if target != v1.TryLAM && target != v1.TrySCOM {
 			request.What = v1.TryLAM
 			request.Destination = target
 		}
-		n.announcePlan(t, "try", url.Values{
+		n.announcePlan(ctx, t, "try", url.Values{
 			"what": {request.What}, "destination": {request.Destination}, "unlocked": {strconv.FormatBool(*unlocked)},
 		})
-		result, err := n.Try(context.Background(), request)
+		result, err := n.Try(ctx, request)
 		if err != nil {
 			return err
 		}

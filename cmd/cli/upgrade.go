@@ -37,8 +37,7 @@ first, or the version is not compatible.`,
 	}, checkUpgrade)
 }
 
-func checkUpgrade(t terminal, n *nodeClient, _ string) error {
-	ctx := context.Background()
+func checkUpgrade(ctx context.Context, t terminal, n *nodeClient, _ string) error {
 	status, err := fetchFreshStatus(ctx, n.Client)
 	if err != nil {
 		return err
@@ -236,7 +235,7 @@ func reasonToWait(s v1.Status, unready map[string]string) string {
 // it.
 func queryUnreadyMembers(ctx context.Context, members []v1.Member) map[string]string {
 	results := queryMembers(ctx, members, func(ctx context.Context, m v1.Member) string {
-		reasons, _ := newUnverifiedClient(m.URL).Unready(ctx) // empty after an error
+		reasons, _ := newUnverifiedClient(ctx, m.URL).Unready(ctx) // empty after an error
 		return strings.Join(reasons, "; ")
 	})
 	all := map[string]string{}

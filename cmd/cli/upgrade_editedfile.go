@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings"
@@ -55,7 +54,7 @@ func findEditedFiles(ctx context.Context, site *upgradeSite) (effects []upgradeE
 // memberStatus returns the status of another member. If that needs a token, it sends this node's
 // read token, but only over verified TLS, or over plain HTTP if this node serves that too.
 func (site *upgradeSite) memberStatus(ctx context.Context, m v1.Member) (v1.Status, error) {
-	status, err := newUnverifiedClient(m.URL).Status(ctx)
+	status, err := newUnverifiedClient(ctx, m.URL).Status(ctx)
 	if err == nil || site.local == nil {
 		return status, err
 	}
@@ -64,7 +63,7 @@ func (site *upgradeSite) memberStatus(ctx context.Context, m v1.Member) (v1.Stat
 	if tokenErr != nil || isDowngrade {
 		return status, err
 	}
-	c := client.New(m.URL, token)
+	c := newClient(ctx, m.URL, token)
 	c.Trust(site.local.MemberTLS())
 	return c.Status(ctx)
 }

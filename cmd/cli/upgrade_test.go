@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -128,7 +127,7 @@ func TestAPackageRestartsNoNodeThatWouldRefuseItsMembers(t *testing.T) {
 	}))
 	defer node.Close()
 
-	err := awaitRestartTurn(terminal{out: io.Discard, err: io.Discard}, &nodeClient{Client: client.New(node.URL, "")})
+	err := awaitRestartTurn(t.Context(), terminal{out: io.Discard, err: io.Discard}, &nodeClient{Client: client.New(node.URL, "")})
 	if err == nil || !strings.Contains(err.Error(), "not restarted") || !strings.Contains(err.Error(), "0.7.0") {
 		t.Errorf("got %v, want a refusal that names the release to install", err)
 	}
