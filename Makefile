@@ -52,7 +52,8 @@ soak:
 bench:
 	go test ./test/bench -run '^$$' -bench '^BenchmarkOldAndNew$$' -benchtime 1x -timeout 20m $(if $(ROUNDS),-rounds $(ROUNDS)) $(if $(OLD),-old $(OLD))
 
-# The figures of docs/performance.md. `make BenchmarkSteady` runs a single benchmark, also one that is not listed here.
+# The figures of docs/performance.md. `make BenchmarkSteady` runs a single benchmark, also one that is not listed here,
+# such as BenchmarkFirstAlertAfterALoss, the time from the loss of the leader to the next page.
 figures: BenchmarkIdle BenchmarkSteady BenchmarkLoadOnSCOM BenchmarkOpenAlerts BenchmarkTwoMillionChanges BenchmarkCommandsAndPages \
 	BenchmarkStorm bench BenchmarkLeaderLost BenchmarkEtcdLeaderKilled
 figures-syncback:

@@ -320,13 +320,3 @@ func FuzzEventPost(f *testing.F) {
 		n.closes.took = n.closes.took[:0]
 	})
 }
-
-func BenchmarkEventPost(b *testing.B) {
-	n := &node{}
-	h := n.handler("")
-	for b.Loop() {
-		post(h, "/event_post/", `{"id":"`+guid+`","externalId":"CONTOSO-MG","description":"disk full","detail":"Closed"}`)
-		n.closes.took = n.closes.took[:0]
-		n.log.Reset()
-	}
-}

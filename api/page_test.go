@@ -239,13 +239,6 @@ func FuzzPage(f *testing.F) {
 	})
 }
 
-func BenchmarkPage(b *testing.B) {
-	h := (&node{status: broken()}).handler("")
-	for b.Loop() {
-		ask(h, "GET", "/")
-	}
-}
-
 // hashOf is the hash of a style as a policy names it.
 func hashOf(style string) string {
 	sum := sha256.Sum256([]byte(style))

@@ -174,3 +174,25 @@ func TestAnAlarmOfTheOtherSideFollowsARename(t *testing.T) {
 		t.Errorf("got %+v, want the alarm under the new name", winner.Pipelines())
 	}
 }
+
+// batchOf is the i-th batch of 500 versions, 10 ms apart; every second one is closed.
+func batchOf(i int) Commit {
+	c := Commit{Pipeline: "alerts/default", Sent: make([]ledger.Last, 0, 500)}
+	for n := range 500 {
+		k := i*500 + n
+		c.Sent = append(c.Sent, sentAs(versionOf(k, ms0+alert.Millis(k*10), uint8(k%2*255))))
+	}
+	last := c.Sent[499].LastModified
+	c.Cursor, c.Forget = last, last-60_000
+	return c
+}
+
+func filled(b testing.TB, n int) *State {
+	s := started(b)
+	for i := range n / 500 {
+		c := batchOf(i)
+		c.Forget = 0
+		mustApply(b, s, 1, c)
+	}
+	return s
+}

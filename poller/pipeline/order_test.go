@@ -191,24 +191,3 @@ func (u unprovenRejections) Publish(ctx context.Context, batch []alert.Event, o 
 	}
 	return d
 }
-
-// BenchmarkFillBatch is the cost of choosing a pager's next 16 events from a full queue.
-func BenchmarkFillBatch(b *testing.B) {
-	cfg := Defaults()
-	cfg.LifeCycle = pager
-	p := New(cfg, Deps{Ledger: newState().ledger(), Encoder: &fakeEncoder{}, InFlightLimit: func() int { return 16 }})
-	c := newPacer(p, newQueue(), newInFlight())
-	next := 0
-	var filled batch
-	for b.Loop() {
-		for ; len(c.waiting) < maxPacerItems; next++ {
-			e := &alert.Event{Version: alert.Version{ID: id(next)}, Batch: 1}
-			e.Facts.Name = strconv.Itoa(next % 100)
-			c.inFlight.addEvent(e, alert.Warning, 1, false)
-			c.add(e)
-		}
-		for _, e := range c.fillBatch(&filled, true).batch.events {
-			c.inFlight.discard(e.ID)
-		}
-	}
-}

@@ -295,3 +295,8 @@ func TestLargeAnswerIsNotHeld(t *testing.T) {
 		t.Errorf("the heap grew from %d to %d MB while reading %d MB", before>>20, peak>>20, answer.Bytes>>20)
 	}
 }
+
+// pollRow is one row of 741 bytes.
+func pollRow(dst []byte, i int) []byte {
+	return fmt.Appendf(dst, `{"id":"d3144ac9-4316-45ce-94b9-%012x","resolutionstate":"0","severity":"Error","lastmodifiedutc":"2026-01-02T03:04:05.7330000Z","description":"%0590d"}`, i, i)
+}

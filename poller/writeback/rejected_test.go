@@ -11,7 +11,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"scomconnector/poller/alert"
-	"scomconnector/test/seeded"
 )
 
 var unhealthy = alert.WriteRejection{Kind: alert.RejectionUnhealthy, Text: "the monitor that has generated this alert is still unhealthy"}
@@ -324,19 +323,6 @@ func TestTheSameStateByTheSameAccountLaterIsNoEcho(t *testing.T) {
 		check("with a repeat", false, func(a *alert.Alert, _ *alert.Version) { a.RepeatCount++ })
 		check("over a version that was not sent", false, func(_ *alert.Alert, old *alert.Version) { old.LastModified-- })
 	})
-}
-
-func BenchmarkHeadsOfAFullOutbox(b *testing.B) {
-	out := newOutbox()
-	for n := range 100_000 {
-		out.waiting = append(out.waiting, Request{ID: "x", Alert: id(n), State: 255})
-	}
-	w := New(Config{}, Deps{Outbox: out, Rand: seeded.Float64(1)})
-	for b.Loop() {
-		if heads, _ := w.readyRequests(time.Now(), false); len(w.chooseGroup(heads)) < 50 {
-			b.Fatal("no group")
-		}
-	}
 }
 
 func TestSettledRequestsAreCountedByOutcomeOnceTheyAreRecorded(t *testing.T) {

@@ -427,30 +427,3 @@ func FuzzAppend(f *testing.F) {
 		}
 	})
 }
-
-func benchmark(b *testing.B, cfg Config) {
-	cfg.WebConsole = "https://scom.contoso.com/OperationsManager"
-	n := compile(b, cfg)
-	a := typical()
-	buf := make([]byte, 0, 4096)
-	var err error
-	b.ReportAllocs()
-	for b.Loop() {
-		if !n.Wants(a) {
-			b.Fatal("not wanted")
-		}
-		if buf, err = n.Append(buf[:0], a); err != nil {
-			b.Fatal(err)
-		}
-	}
-	b.SetBytes(int64(len(buf)))
-}
-
-func BenchmarkAppend(b *testing.B) { benchmark(b, settings()) }
-
-func BenchmarkAppendWithFilterAndMapping(b *testing.B) {
-	cfg := settings()
-	cfg.Filter = `not inMaintenance and (severity == "Error" or name contains "Backup")`
-	cfg.Mapping = map[string]string{"source": "lower(host)", "custom_info.team": `customField1 != "" ? customField1 : "ops"`}
-	benchmark(b, cfg)
-}

@@ -97,11 +97,3 @@ func TestAnObjectThatIsItsOwnHostIsSelectedByThatName(t *testing.T) {
 		}
 	}
 }
-
-func BenchmarkObjectOfAPort(b *testing.B) {
-	a := alert.Alert{ObjectPath: switchKey, ObjectDisplayName: "IF-12"}
-	b.ReportAllocs()
-	for b.Loop() {
-		ObjectOf(&a)
-	}
-}

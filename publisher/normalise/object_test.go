@@ -68,15 +68,3 @@ func TestATitleFitsTheHostThatMappingShows(t *testing.T) {
 		}
 	}
 }
-
-func BenchmarkObjectOf(b *testing.B) {
-	for name, path := range map[string]string{"disk": "sql07.contoso.com", "database": "sql07.contoso.com;SALES", "file": "sql07.contoso.com;SALES;Orders"} {
-		b.Run(name, func(b *testing.B) {
-			a := alert.Alert{PrincipalName: "sql07.contoso.com", ObjectPath: path, ObjectDisplayName: "Orders_log"}
-			b.ReportAllocs()
-			for b.Loop() {
-				ObjectOf(&a)
-			}
-		})
-	}
-}

@@ -213,18 +213,3 @@ func FuzzScan(f *testing.F) {
 		}
 	})
 }
-
-func BenchmarkScan(b *testing.B) {
-	one := event(idA, "2026-01-02T03:04:05.123Z", 0, 4)
-	one = strings.Replace(one, `"description":"`, `"description":"`+strings.Repeat("x", 1100-len(one)), 1)
-	body := []byte(`{"events":[` + strings.Repeat(one+",", 499) + one + `]}`)
-	b.SetBytes(int64(len(body)))
-	b.ReportAllocs()
-	room := make([]scannedEvent, 0, 500)
-	for b.Loop() {
-		if _, err := scanLAMBody(body, room, true); err != nil {
-			b.Fatal(err)
-		}
-	}
-	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/500, "ns/event")
-}

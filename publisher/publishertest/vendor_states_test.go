@@ -3,7 +3,6 @@ package publishertest_test
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -170,18 +169,4 @@ func TestServiceNowFindsOddKeysUnlessItIgnoresConditions(t *testing.T) {
 	wantList(t, s, alertsWhere("message_key=a,b^ORmessage_key=old3"), "message_key state", "a,b Open; old3 Closed")
 	s.Configure(publishertest.ServiceNowSetup{NoConditions: true})
 	wantList(t, s, alertsWhere("message_key=e^ORDERBYDESCnumber"), "message_key", "old3; e; c^d; a,b")
-}
-
-func BenchmarkLookUpAmong22000Incidents(b *testing.B) {
-	p := pagerWith(publishertest.PagerSetup{}, "a")
-	p.AddOtherTeamIncidents(22_000)
-	var w *httptest.ResponseRecorder
-	for n := 0; b.Loop(); n++ {
-		key := fmt.Sprint("key", n/900) // each stays within its limit
-		p.Configure(publishertest.PagerSetup{APIKey: key})
-		w = callVendor(withKey(p, key), http.MethodGet, "/incidents?date_range=all&incident_key=a", "")
-	}
-	if w.Code != http.StatusOK {
-		b.Errorf("got %d", w.Code)
-	}
 }

@@ -18,8 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"scomconnector/api/client"
-	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/logging"
@@ -77,7 +75,7 @@ func TestSlowDiskNode(t *testing.T) {
 
 // profiles is where the leader and the simulators leave their profiles; empty: nowhere.
 var profiles = flag.String("profiles", "",
-	"folder for leader.pprof, memory.pprof and simulators.pprof of the benchmarks Throughput, FourDestinations, LoadOnSCOM and Idle")
+	"folder for leader.pprof, memory.pprof and simulators.pprof of the benchmarks Throughput, LoadOnSCOM and Idle")
 
 // profileHeap writes the profile of memory, if one is wanted. The flag -test.memprofile would show a node that has stopped and holds nothing.
 func profileHeap() error {
@@ -123,23 +121,11 @@ func BenchmarkThroughput(b *testing.B) {
 		for _, delay := range []time.Duration{0, 5 * time.Millisecond} {
 			b.Run(fmt.Sprintf("nodes=%d/disk+%v", nodes, delay), func(b *testing.B) {
 				// On a machine that others keep busy a leader must not lose an election over it.
-				benchBacklog(b, backlog{nodes: nodes, node: rig.DefaultTiming, alerts: backlogOf, destinations: 1, delay: delay})
+				o := backlog{nodes: nodes, node: rig.DefaultTiming, alerts: backlogOf, destinations: 1, delay: delay}
+				benchDrains(b, func() drained { return drain(b, o) })
 			})
 		}
 	}
-}
-
-// BenchmarkRecorded is what the record of alerts costs. On a machine that others keep busy compare alerts/cpu-s: at most 5 %.
-func BenchmarkRecorded(b *testing.B) {
-	for _, days := range []int{0, 14} {
-		b.Run(fmt.Sprintf("days=%d", days), func(b *testing.B) {
-			benchBacklog(b, backlog{nodes: 1, node: fmt.Sprintf(`"Timing": "relaxed", "RecordDays": %d,`, days), alerts: backlogOf, destinations: 1})
-		})
-	}
-}
-
-func benchBacklog(b *testing.B, o backlog) {
-	benchDrains(b, func() drained { return drain(b, o) })
 }
 
 // benchDrains reports the mean speed and the highest memory of the runs.
@@ -166,7 +152,6 @@ type backlog struct {
 	alerts       int
 	destinations int           // each gets all alerts
 	delay        time.Duration // of each write to the store; only for the program that is tested
-	mutes        int           // of single hosts that have no alert
 	program      string        // another program than the one that is tested
 }
 
@@ -211,7 +196,6 @@ func drain(b *testing.B, o backlog) drained {
 		startHere(pr, o.delay)
 	}
 	rig.Await(b, "a leader", time.Minute, p.Procs[0].IsLeader)
-	muteIdleHosts(b, p.Procs[0], o.mutes)
 	profiled := profileSimulators(b)
 	p.Console.Heal()
 	d.measure(b, lams, p.Procs[0], o.alerts)
@@ -225,22 +209,6 @@ func drain(b *testing.B, o backlog) drained {
 		}
 	}
 	return d
-}
-
-// muteIdleHosts mutes hosts that the backlog does not have, half of them by their short names.
-func muteIdleHosts(b *testing.B, pr *rig.Process, hosts int) {
-	b.Helper()
-	c := client.New(pr.URL, "")
-	for i := range hosts {
-		host := fmt.Sprintf("idle%06d", i)
-		if i%2 == 0 {
-			host += ".emea.contoso.com"
-		}
-		rig.Await(b, "the mute of "+host, time.Minute, func() bool { // a new leader has no settings yet
-			_, err := c.Mute(b.Context(), v1.MuteOrder{MuteSelection: v1.MuteSelection{Host: host}, Seconds: 3600})
-			return err == nil
-		})
-	}
 }
 
 // measure waits until so many alerts are at each LAM. The time runs from the first at any of them to the last.
@@ -340,30 +308,6 @@ func BenchmarkSteady(b *testing.B) {
 	}
 }
 
-// BenchmarkAnswerOf15000 is a storm in one answer, on a node that idles: from the moment the alerts are there.
-func BenchmarkAnswerOf15000(b *testing.B) {
-	const alerts = 15_000
-	for range b.N {
-		p := rig.NewTestbed(b, rig.TestbedOptions{SCOM: scomtest.Options{NoVersionLog: true}, Receiver: publishertest.Options{Lightweight: true}})
-		p.Procs[0].Start()
-		rig.Await(b, "a leader", 30*time.Second, p.Procs[0].IsLeader)
-		rig.RaiseTypical(p.Group, 1)
-		p.AwaitAllDelivered(30 * time.Second)
-		start := time.Now()
-		rig.RaiseTypical(p.Group, alerts)
-		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-		err := p.Receiver.WaitUntil(ctx, func(_ publishertest.Counts, ids int) bool { return ids > alerts })
-		cancel()
-		if err != nil {
-			b.Fatal(err)
-		}
-		b.ReportMetric(time.Since(start).Seconds(), "s")
-		b.ReportMetric(rig.ResidentMB(b, p.Procs[0]), "MB")
-		b.ReportMetric(0, "ns/op")
-		p.Close()
-	}
-}
-
 // BenchmarkIdle is what a node costs that has nothing to do but poll an empty SCOM.
 func BenchmarkIdle(b *testing.B) {
 	for _, nodes := range []int{1, 2, 3} {
@@ -433,3 +377,5 @@ func sumTicks(b testing.TB, fields []string) time.Duration {
 	}
 	return time.Duration(ticks) * 10 * time.Millisecond // USER_HZ is 100 on every Linux
 }
+
+func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }

@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"scomconnector/api/client"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
@@ -23,11 +22,6 @@ import (
 // usualGap is the time between two new alerts at a usual site: about 40 a minute. With exactly 1.5 s, alerts would be raised at only
 // two points of the one-second poll cycle, and the measured latency would depend on when the run began.
 const usualGap = 1515 * time.Millisecond
-
-// BenchmarkFourDestinations is BenchmarkThroughput with one node and four LAMs, each of which gets every alert.
-func BenchmarkFourDestinations(b *testing.B) {
-	benchBacklog(b, backlog{nodes: 1, node: rig.DefaultTiming, alerts: backlogOf, destinations: fanOut})
-}
 
 // BenchmarkLoadOnSCOM runs a site with one destination next to one with 32, each with 3,000 open alerts and 40 new ones a minute. It
 // counts what their consoles are asked until the open alerts are delivered, and in the 100 s after that, which include the first reconcile.
@@ -42,7 +36,7 @@ func BenchmarkLoadOnSCOM(b *testing.B) {
 			s.awaitOpenAlerts(b)
 		}
 		for _, s := range sites {
-			s.start, s.flow = loadOf(s.Console), startTrickle(b, s.Group, usualGap)
+			s.start, s.flow = loadOf(s.Console), startTrickle(b, s.Group)
 		}
 		<-time.After(lasting)
 		for _, s := range sites {
@@ -119,107 +113,6 @@ func (l load) minus(before load) load {
 	return load{l.requests - before.requests, l.rows - before.rows}
 }
 
-// BenchmarkAfterAStorm is how long new alerts take in the 90 s after a storm of 3,000 was delivered, while the polls' overlap still
-// covers it. The console gives 1,000 rows a second. Two sites run side by side, because a poll that finds nothing new is followed by a
-// longer rest: one has 40 new alerts a minute, the other 8.
-func BenchmarkAfterAStorm(b *testing.B) {
-	const storm, rowBytes, lasting = 3000, 741, 90 * time.Second
-	gaps := map[string]time.Duration{"busy": usualGap, "quiet": 5 * usualGap}
-	for range b.N {
-		plants, flows, before := map[string]*rig.Testbed{}, map[string]*trickle{}, map[string]load{}
-		for name := range gaps {
-			p := rig.NewTestbed(b, rig.TestbedOptions{
-				NodeSettings: rig.DefaultTiming, SCOM: scomtest.Options{NoVersionLog: true, DuplicateEvery: -1}, Receiver: publishertest.Options{Lightweight: true},
-			})
-			p.Console.SetFaults(scomtest.Faults{BytesPerSecond: 1000 * rowBytes})
-			p.Procs[0].Start()
-			rig.RaiseTypical(p.Group, 1)
-			p.AwaitAllDelivered(30 * time.Second)
-			plants[name], before[name] = p, loadOf(p.Console)
-		}
-		for _, p := range plants {
-			rig.RaiseTypical(p.Group, storm)
-		}
-		for name, p := range plants {
-			p.AwaitAllDelivered(time.Minute)
-			flows[name] = startTrickle(b, p.Group, gaps[name])
-		}
-		<-time.After(lasting)
-		for name, p := range plants {
-			flows[name].stop()
-			b.ReportMetric(loadOf(p.Console).minus(before[name]).rows, name+"-rows")
-		}
-		for name, p := range plants {
-			waits := flows[name].waits(b, p.Receiver)
-			b.ReportMetric(median(waits), name+"-median-s")
-			b.ReportMetric(slices.Max(waits), name+"-worst-s")
-			p.Close()
-		}
-		b.ReportMetric(0, "ns/op")
-	}
-}
-
-// BenchmarkChangeOfSettings is how long new alerts take to the LAM in the 6 s after a change of the settings, while a webhook that
-// takes one event in 3 s has ten waiting.
-func BenchmarkChangeOfSettings(b *testing.B) {
-	for _, change := range []struct{ name, from, to string }{
-		{"description", `"ConnectorDescription": "before"`, `"ConnectorDescription": "after"`},
-		{"all pipelines", `"MaxBatchEvents": 500`, `"MaxBatchEvents": 400`},
-		{"the webhook", `"Filter": "true"`, `"Filter": "!inMaintenance"`},
-	} {
-		b.Run(change.name, func(b *testing.B) {
-			var waits []float64
-			duplicates := 0
-			for range b.N {
-				w, d := changeSettings(b, change.from, change.to)
-				waits, duplicates = append(waits, w...), duplicates+d
-			}
-			b.ReportMetric(median(waits), "median-s")
-			b.ReportMetric(slices.Max(waits), "worst-s")
-			b.ReportMetric(float64(duplicates), "duplicates")
-			b.ReportMetric(0, "ns/op")
-		})
-	}
-}
-
-// changeSettings replaces a text in the settings of a new node, during a request to its slow webhook.
-func changeSettings(b *testing.B, from, to string) (waits []float64, duplicates int) {
-	const answerTime = 3 * time.Second
-	hook, err := publishertest.ListenWebhook("127.0.0.1:0", publishertest.Webhook{Body: "object"})
-	if err != nil {
-		b.Fatal(err)
-	}
-	defer hook.Close()
-	p := rig.NewTestbed(b, rig.TestbedOptions{NodeSettings: rig.DefaultTiming, ClusterSettings: `"ConnectorDescription": "before", "MaxBatchEvents": 500,
-		"Destinations": [{"Name": "hook", "Type": "webhook", "Body": "object", "Filter": "true", "Url": "` + hook.URL() + `"}],`})
-	defer p.Close()
-	pr := p.Procs[0]
-	pr.Start()
-	rig.RaiseTypical(p.Group, 1)
-	if err := awaitIDs([]*publishertest.Receiver{p.Receiver, hook}, 1); err != nil {
-		b.Fatal(err)
-	}
-	hook.SetFaults(publishertest.Faults{Delay: answerTime})
-	asked := hook.Counts().Requests
-	rig.RaiseTypical(p.Group, 10)
-	rig.Await(b, "a request to the webhook is under way", 10*time.Second, func() bool { return hook.Counts().Requests > asked })
-
-	file := filepath.Join(pr.Dir, settings.ClusterFileName)
-	p.EditFile(file, from, to)
-	flow := startTrickle(b, p.Group, 230*time.Millisecond) // out of step with the polls
-	if _, err := client.New(pr.URL, "").ApplySettings(b.Context(), p.ReadFile(file), 1, 0); err != nil {
-		b.Fatal(err)
-	}
-	<-time.After(2 * answerTime)
-	flow.stop()
-	waits = flow.waits(b, p.Receiver)
-	hook.SetFaults(publishertest.Faults{})
-	if err := awaitIDs([]*publishertest.Receiver{hook}, p.Group.Len()); err != nil {
-		b.Fatal(err)
-	}
-	return waits, p.Receiver.Counts().Duplicates + hook.Counts().Duplicates
-}
-
 // withLAMs gives a plant's nodes so many destinations, and returns their LAMs, the plant's own first.
 func withLAMs(p *rig.Testbed, destinations int, o publishertest.Options) []*publishertest.Receiver {
 	const list = `"MoogServers": [`
@@ -255,13 +148,13 @@ type trickle struct {
 	raised map[string]time.Time // by id; to be read after stop
 }
 
-func startTrickle(b *testing.B, g *scomtest.Group, gap time.Duration) *trickle {
+func startTrickle(b *testing.B, g *scomtest.Group) *trickle {
 	ctx, cancel := context.WithCancel(b.Context())
 	var raising sync.WaitGroup
 	t := &trickle{raised: map[string]time.Time{}, stop: func() { cancel(); raising.Wait() }}
 	b.Cleanup(t.stop)
 	raising.Go(func() {
-		for tick := time.Tick(gap); ctx.Err() == nil; {
+		for tick := time.Tick(usualGap); ctx.Err() == nil; {
 			now := time.Now()
 			t.raised[strings.ToLower(g.Raise(rig.NewAlert("new")))] = now
 			select {

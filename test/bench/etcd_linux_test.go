@@ -31,12 +31,6 @@ func BenchmarkEtcdLeaderKilled(b *testing.B) {
 	}
 }
 
-// BenchmarkEtcdHandover is BenchmarkHandover where an etcd of three decides.
-func BenchmarkEtcdHandover(b *testing.B) {
-	etcdrig.Require(b)
-	handOver(b, func() *rig.Testbed { return rig.NewTestbed(b, rig.EtcdPair(etcdrig.Installed.Start(b, 3), 5)) })
-}
-
 // BenchmarkEtcdThroughput is BenchmarkThroughput with an etcd of one member on the same machine.
 func BenchmarkEtcdThroughput(b *testing.B) {
 	benchDrains(b, func() drained {

@@ -19,7 +19,7 @@ import (
 
 var (
 	oldCommit = flag.String("old", rig.LastRelease, "the commit that BenchmarkOldAndNew compares with")
-	rounds    = flag.Int("rounds", 5, "how often BenchmarkOldAndNew and BenchmarkMutes run either case")
+	rounds    = flag.Int("rounds", 5, "how often BenchmarkOldAndNew runs each program")
 )
 
 // comparisonLimit bounds BenchmarkOldAndNew: on a machine that is too busy for all rounds it shows those that there was time for.

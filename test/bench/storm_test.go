@@ -285,3 +285,10 @@ func (p *slowPager) report(b *testing.B) {
 	b.ReportMetric(float64(p.rateLimited), "429s")
 	b.ReportMetric(0, "ns/op")
 }
+
+func awaitPagerPolls(b *testing.B, p *rig.Testbed) {
+	rig.Await(b, "the pager has had four polls", time.Minute, func() bool {
+		s, err := p.Procs[0].Status()
+		return err == nil && slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Destination() == "pagerduty" && p.Flow.Polls.Count >= 4 })
+	})
+}

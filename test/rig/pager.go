@@ -28,11 +28,6 @@ func NewPager(t testing.TB) *Pager {
 	return &Pager{PagerDuty: pager, Entry: strings.Replace(entry, "{", fmt.Sprintf(`{"Url": "http://%s", `, ln.Addr()), 1)}
 }
 
-// EntryWithoutSummaries returns Entry with SummariseAfter 0, so that every alert of a storm pages.
-func (p *Pager) EntryWithoutSummaries() string {
-	return strings.Replace(p.Entry, "{", `{"SummariseAfter": 0, `, 1)
-}
-
 // EntryWithoutReminders returns Entry with RemindMinutes 0, so that a rule's repeat does not page.
 func (p *Pager) EntryWithoutReminders() string {
 	return strings.Replace(p.Entry, "{", `{"RemindMinutes": 0, `, 1)

@@ -80,14 +80,3 @@ func TestAWindowWithAnotherEndIsNoDuplicate(t *testing.T) {
 		t.Errorf("after a change to all: got %+v, want only the present window", got)
 	}
 }
-
-// BenchmarkListAfterAChange measures what a node spends on each change among 500 wildcard mutes.
-func BenchmarkListAfterAChange(b *testing.B) {
-	book, endEarlier := bookWithWildcards(b)
-	book.List()
-	b.ReportAllocs()
-	for b.Loop() {
-		endEarlier()
-		book.List()
-	}
-}

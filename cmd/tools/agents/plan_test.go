@@ -210,16 +210,6 @@ func TestPlansThatWouldNotOutliveTheLossOfAServerAreRefused(t *testing.T) {
 	}
 }
 
-func BenchmarkMake(b *testing.B) {
-	servers := serversOf(4, 0)
-	all := evenly(3000, servers[:3])
-	for b.Loop() {
-		if p, err := MakePlan(all, servers, Options{}); err != nil || len(p.Moves) == 0 {
-			b.Fatal(err)
-		}
-	}
-}
-
 func TestAgentsToKeepApartMustExist(t *testing.T) {
 	servers := serversOf(2, 0)
 	all := []Agent{{ID: "1", Name: "srv5.example.com", Primary: servers[0].Name}, {ID: "2", Name: "srv6.example.com", Primary: servers[0].Name}}

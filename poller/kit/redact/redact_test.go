@@ -65,22 +65,6 @@ var costly = map[string]string{
 	"UTF-16": "3\x00",
 }
 
-// BenchmarkHide shows that the bytes per second do not depend on the length.
-func BenchmarkHide(b *testing.B) {
-	set := redact.Set{Logins: []redact.Login{{User: "svc", Password: "Password1"}}, Tokens: []string{"Tr0ub4dor&3-horse"}}
-	for name, unit := range costly {
-		for size, n := range map[string]int{"4KiB": 4 << 10, "64KiB": 64 << 10} {
-			text := strings.Repeat(unit, n/len(unit))
-			b.Run(name+"/"+size, func(b *testing.B) {
-				b.SetBytes(int64(len(text)))
-				for b.Loop() {
-					set.Hide(text)
-				}
-			})
-		}
-	}
-}
-
 func FuzzHide(f *testing.F) {
 	f.Add("HTTP 500: a text", "secret")
 	f.Add(`\u0073ecret &amp;#115;ecret %73ecret c2VjcmV0 \ud83d\\udd11 \U0010ffff`, "secret")

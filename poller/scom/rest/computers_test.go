@@ -76,21 +76,3 @@ func FuzzComputers(f *testing.F) {
 		}
 	})
 }
-
-func BenchmarkComputers(b *testing.B) {
-	const computers = 15000
-	body := []byte(`{"tableColumns":[],"rows":[`)
-	for i := range computers {
-		body = fmt.Appendf(body, `{"id":"d3144ac9-4316-45ce-94b9-%012x","healthstate":"healthy","displayname":"srv%05d.contoso.com",`+
-			`"path":"","maintenancemode":"false"},`, i, i*7919%computers)
-	}
-	body = append(bytes.TrimSuffix(body, []byte(",")), "]}"...)
-	reader := NewRowsReader()
-	b.SetBytes(int64(len(body)))
-	b.ReportAllocs()
-	for b.Loop() {
-		if names, err := reader.ReadComputers(bytes.NewReader(body)); err != nil || len(names) != computers {
-			b.Fatalf("got %d names, %v", len(names), err)
-		}
-	}
-}

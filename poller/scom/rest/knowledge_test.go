@@ -2,7 +2,6 @@ package rest
 
 import (
 	"encoding/json"
-	"fmt"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -68,17 +67,6 @@ func TestEmptyCellsDoNotLengthenTheLine(t *testing.T) {
 func TestTooManyArticlesAreRejected(t *testing.T) {
 	if _, err := ParseKnowledge([]byte(`{"rows":[`+strings.Repeat("{},", maxArticles)+`{}]}`), "ENU"); err == nil {
 		t.Error("got no error")
-	}
-}
-
-func BenchmarkEmptyCells(b *testing.B) {
-	for _, cells := range []int{40_000, 400_000} {
-		b.Run(fmt.Sprint(cells), func(b *testing.B) {
-			markup := "<tr>" + strings.Repeat("<td></td>", cells)
-			for b.Loop() {
-				markupToText(markup)
-			}
-		})
 	}
 }
 

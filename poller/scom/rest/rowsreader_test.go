@@ -205,7 +205,7 @@ func TestKeptStringsStayAsTheyWere(t *testing.T) {
 	var kept []alert.Alert
 	r := NewRowsReader()
 	for range 2 {
-		n, err := r.Read(bytes.NewReader(benchAnswer(rows)), func(row alert.Row) error {
+		n, err := r.Read(bytes.NewReader(typicalAnswer(rows)), func(row alert.Row) error {
 			kept = append(kept, *row.Alert)
 			return row.Err
 		})
@@ -222,7 +222,7 @@ func TestKeptStringsStayAsTheyWere(t *testing.T) {
 
 func TestCallbackErrorEndsTheRead(t *testing.T) {
 	stop := errors.New("stop")
-	n, err := NewRowsReader().Read(bytes.NewReader(benchAnswer(10)), func(alert.Row) error { return stop })
+	n, err := NewRowsReader().Read(bytes.NewReader(typicalAnswer(10)), func(alert.Row) error { return stop })
 	if own, ok := errors.AsType[CallbackError](err); n != 1 || !ok || !errors.Is(own.Err, stop) {
 		t.Errorf("got %d rows, %v", n, err)
 	}
@@ -272,4 +272,30 @@ func FuzzAnswer(f *testing.F) {
 			t.Errorf("%q: complete with %d rows, but it is no JSON", b, len(rows))
 		}
 	})
+}
+
+// appendTypicalRow appends a row of 741 bytes that is typical of a storm of heartbeat failures.
+func appendTypicalRow(dst []byte, i int) []byte {
+	const size = 741
+	from := len(dst)
+	dst = fmt.Appendf(dst, `{"id":"d3144ac9-4316-45ce-94b9-%012x","severity":"Error","priority":1,"resolutionstate":"0","repeatcount":0,`+
+		`"monitoringobjectdisplayname":"srv%05d.contoso.com","monitoringobjectpath":"srv%05d.contoso.com\\MSSQLSERVER","name":"Health Service Heartbeat Failure",`+
+		`"owner":null,"category":"AvailabilityHealth","ismonitoralert":true,"lastmodifiedutc":"2026-01-02T03:04:%02d.7330000Z","timeaddedutc":"2026-01-02T03:04:05.2100000Z",`+
+		`"lastmodifiedby":"System","netbioscomputername":"SRV%05d","netbiosdomainname":"CONTOSO","principalname":"srv%05d.contoso.com",`+
+		`"monitoringobjectid":"a1b2c3d4-0000-0000-0000-%012x","customfield1":null,"description":"`,
+		i, i, i, i%60, i, i, i)
+	pad := size - (len(dst) - from) - len(`"}`)
+	dst = append(dst, strings.Repeat("The health service on this computer failed to heartbeat. ", pad/57+1)[:pad]...)
+	return append(dst, `"}`...)
+}
+
+func typicalAnswer(rows int) []byte {
+	b := []byte(`{"tableColumns":[{"field":"id","header":"Id","type":null,"hidden":true}],"rows":[`)
+	for i := range rows {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = appendTypicalRow(b, i)
+	}
+	return append(b, `]}`...)
 }
