@@ -51,7 +51,7 @@ The JSON is {"tested", "ok", "errors", "warnings", "notes"}. --alert adds "desti
 		case hasFile && *f != settingsPaths{}:
 			return usageError{errors.New("FILE is tested without a node: to test it with one, name it with --config")}
 		case !hasFile:
-			report := preflight.Check(nodeFilePath(cmd.Context(), f.node), f.cluster)
+			report := preflight.Check(nodeFilePath(cmd.Context(), f.node), f.cluster, envOf(cmd.Context()).Dial)
 			return printCheckReport(t, *asJSON, &report, nil)
 		}
 

@@ -354,6 +354,7 @@ func (a *destinationAdder) offerTestMessage(ctx context.Context, t terminal, n *
 	}
 	local := cmp.Or(n.localNode, &settings.Node{NodeID: "an operator's machine"})
 	c, _ := a.entry.Parse(local.Dir) // the change has already been validated
+	c.Dial = envOf(ctx).Dial
 	all := c.AllDestinations()
 	if err := doctor.PostTestEvent(ctx, c, all[len(all)-1], local.NodeID); err != nil {
 		fmt.Fprintf(t.err, "warning: the test message from this machine has failed: %s\n",

@@ -27,6 +27,7 @@ failed but no test event was posted or accepted, as at a log table or under a ra
 		opt := doctor.Options{Version: version, ClusterFile: f.cluster} // without --config, the settings in use
 		f.applyDefaults(cmd.Context())
 		opt.NodeFile = f.node
+		opt.Dial = envOf(cmd.Context()).Dial
 		return probeDestination(cmd.Context(), terminalOf(cmd), opt, args[0], *asJSON)
 	}
 	return cmd

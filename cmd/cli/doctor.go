@@ -61,6 +61,7 @@ Exit code: 1 if a failure prevents delivery, else 0.`,
 		opt.ClusterFile = f.cluster
 		f.applyDefaults(cmd.Context())
 		opt.NodeFile = f.node
+		opt.Dial = envOf(cmd.Context()).Dial
 		return runDoctor(cmd.Context(), t, opt, *tokenFile, *bundle, *asJSON)
 	}
 	return cmd

@@ -3,13 +3,13 @@ package cli
 import (
 	"context"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/signal"
 	"syscall"
 
 	"scomconnector/api/client"
+	"scomconnector/cmd/settings"
 	"scomconnector/deploy/service"
 )
 
@@ -19,8 +19,9 @@ type Env struct {
 	Out, Err io.Writer
 	// Dir is the folder of the local node, whose node.json is used without --node.
 	Dir string
-	// Dial connects to nodes, SCOM and destinations. Nil means plain TCP.
-	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// Dial connects to nodes, SCOM's web consoles and destinations. Commands that install, back up,
+	// migrate or run a node do not use it, and doctor still resolves names through the machine.
+	Dial settings.DialFunc
 	// CatchesSignals lets a command clean up after Ctrl-C, as by logging off from SCOM. Signals
 	// cannot be caught in simulated time.
 	CatchesSignals bool

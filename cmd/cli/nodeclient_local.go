@@ -46,6 +46,7 @@ func (n *nodeClient) connectLocal(ctx context.Context, token string) (*client.Cl
 // localClient returns a client for the node that local describes. An empty token stands for the
 // node's own token.
 func (n *nodeClient) localClient(ctx context.Context, local *settings.Node, token string) (*client.Client, error) {
+	local.Dial = envOf(ctx).Dial
 	n.localNode = local
 	if token == "" {
 		token = local.LocalToken()

@@ -121,6 +121,7 @@ type simulation struct {
 // event, and for --noise, which would keep the node's session busy for minutes.
 func (s *simulation) run(ctx context.Context, t terminal, n *nodeClient) error {
 	local, faults := settings.LoadNode(nodeFilePath(ctx, n.nodeFile))
+	local.Dial = envOf(ctx).Dial
 	mustReadDirectly := s.graze.URL != nil || s.noise
 	onlyNodeCanRead := n.url != "" || len(faults) > 0
 	switch {

@@ -165,6 +165,7 @@ func (s *simulation) loadSettings(local *settings.Node) (inUse, proposed *settin
 	if len(faults) > 0 {
 		return nil, nil, "", invalidSettingsError(faults, correctLinesHint)
 	}
+	proposed.Dial = local.Dial
 	return inUse, proposed, name, nil
 }
 

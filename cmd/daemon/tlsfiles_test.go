@@ -107,7 +107,7 @@ func TestCheckAndANodeAgreeOnEveryCertificateFile(t *testing.T) {
 	for _, k := range certificateKeys {
 		for form, f := range files {
 			write(k, f.content)
-			report := preflight.CheckFiles(filepath.Join(dir, "node.json"), "", nil)
+			report := preflight.CheckFiles(filepath.Join(dir, "node.json"), "", nil, nil)
 			err := loadAsANode(t, dir, k)
 			want := f.usable && (f.withKey || k != webhookPair && k != azurePair) && (k != azurePair || form != "bundle, broken")
 			if report.OK() != want || (err == nil) != want {

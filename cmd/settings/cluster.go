@@ -82,6 +82,7 @@ type Cluster struct {
 
 	// Text is the file's text in UTF-8; it is not a key.
 	Text         []byte
+	Dial         DialFunc `json:"-"` // connects to SCOM and the destinations; it is not a key
 	Warnings     Warnings
 	secrets      []SecretRef
 	dependencies []Dependency

@@ -186,9 +186,9 @@ func TestFieldsAreNamedAsTheKeys(t *testing.T) {
 			}
 		}
 	}
-	check(new(Node).table(), Node{}, "Path", "Dir", "Warnings")
+	check(new(Node).table(), Node{}, "Path", "Dir", "Dial", "Warnings")
 	check(memberTable(new(cluster.Member)), cluster.Member{})
-	check(new(Cluster).table(), Cluster{}, "Text", "Warnings")
+	check(new(Cluster).table(), Cluster{}, "Text", "Dial", "Warnings")
 	check(scomTable(new(ScomServer)), ScomServer{}, "Name")
 	check(moogTable(new(MoogServer)), MoogServer{}, "Address", "Proxy", "Name")
 }

@@ -38,6 +38,7 @@ type Node struct {
 
 	// Path is the file's path. Dir is its folder, the base of relative paths. Neither is a key.
 	Path, Dir    string
+	Dial         DialFunc `json:"-"` // connects to this node's API; it is not a key
 	Warnings     Warnings
 	dependencies []Dependency
 }

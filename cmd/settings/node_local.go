@@ -2,6 +2,7 @@ package settings
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -14,7 +15,16 @@ import (
 	"scomconnector/poller/kit/certfile"
 )
 
-const localDialTimeout = 5 * time.Second // for connecting to this machine's node
+// DialFunc replaces the machine's network, as for a simulation. Nil means plain TCP.
+type DialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
+
+// DialContext connects through d. Plain TCP has a timeout of five seconds.
+func (d DialFunc) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	if d == nil {
+		d = (&net.Dialer{Timeout: 5 * time.Second}).DialContext
+	}
+	return d(ctx, network, addr)
+}
 
 // ServiceLogFile returns the file to which the node logs when it runs as a service.
 func (n *Node) ServiceLogFile() string {
@@ -104,7 +114,7 @@ func (n *Node) MemberTLS() *tls.Config {
 // LocalTransport returns a transport for connecting to this machine's node. It ignores an
 // unreadable certificate, which the check command reports.
 func (n *Node) LocalTransport() *http.Transport {
-	tr := &http.Transport{DialContext: (&net.Dialer{Timeout: localDialTimeout}).DialContext, DisableKeepAlives: true}
+	tr := &http.Transport{DialContext: n.Dial.DialContext, DisableKeepAlives: true}
 	if conf, err := n.LocalTLS(); err == nil {
 		tr.TLSClientConfig = conf
 	}

@@ -101,7 +101,7 @@ func New(cfg Config, destination publisher.Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	transport := &http.Transport{TLSClientConfig: tlsConfig, MaxResponseHeaderBytes: 64 << 10}
+	transport := &http.Transport{DialContext: destination.Dial, TLSClientConfig: tlsConfig, MaxResponseHeaderBytes: 64 << 10}
 	if proxySource.ProxyURL != "" {
 		proxy := &url.URL{Scheme: "http", Host: proxySource.ProxyURL}
 		if proxySource.ProxyUsername != "" {

@@ -35,7 +35,7 @@ func TestFilesAreTestedAsTheService(t *testing.T) {
 	b.file(settings.ClusterFileName, b.cluster, 0o600)
 	var r settings.Report
 	deny := func(path string) *service.Denial { return &service.Denial{Remedy: "cure " + filepath.Base(path)} }
-	check(&r, b.file("node.json", b.node, 0o600), "", nil, deny)
+	check(&r, b.file("node.json", b.node, 0o600), "", nil, nil, deny)
 	for _, name := range []string{"node.json", "data", "pw", settings.ClusterFileName} {
 		if !strings.Contains(r.Faults.Error(), "cure "+name) {
 			t.Errorf("%s was not tested:\n%v", name, r.Faults)

@@ -19,26 +19,29 @@ import (
 // they name on this machine. It starts nothing, logs on only to this node and to etcd, and leaves
 // nothing behind. If clusterPath is empty, it checks an edit that a reload would apply, else the
 // settings in use, else the node's own file.
-func Check(nodePath, clusterPath string) settings.Report {
+func Check(nodePath, clusterPath string, dial settings.DialFunc) settings.Report {
 	var report settings.Report
-	check(&report, nodePath, clusterPath, nil, service.AccessCheckerOf(nodePath))
+	check(&report, nodePath, clusterPath, nil, dial, service.AccessCheckerOf(nodePath))
 	return report
 }
 
 // CheckFiles is Check for a caller that tests all servers itself, including etcd. A value that can
 // never work is then only a warning, because other servers may work. c is the client for querying
 // the node; if it is nil, the node's local address is used.
-func CheckFiles(nodePath, clusterPath string, c *client.Client) settings.Report {
+func CheckFiles(nodePath, clusterPath string, c *client.Client, dial settings.DialFunc) settings.Report {
 	report := settings.Report{Lenient: true}
-	check(&report, nodePath, clusterPath, c, service.AccessCheckerOf(nodePath))
+	check(&report, nodePath, clusterPath, c, dial, service.AccessCheckerOf(nodePath))
 	return report
 }
 
 // checker adds the checks of this machine to those of the settings.
 type checker struct{ *settings.Checker }
 
-func check(r *settings.Report, nodePath, clusterPath string, nodeClient *client.Client, account service.AccessChecker) {
+func check(r *settings.Report, nodePath, clusterPath string,
+	nodeClient *client.Client, dial settings.DialFunc, account service.AccessChecker,
+) {
 	node, faults := settings.LoadNode(nodePath)
+	node.Dial = dial
 	r.Add(faults, node.Warnings)
 
 	active := settings.Active{}
@@ -90,6 +93,7 @@ func check(r *settings.Report, nodePath, clusterPath string, nodeClient *client.
 	}
 
 	if len(faults) == 0 {
+		cfg.Dial = dial
 		r.Cluster = cfg
 		c := checker{r.CheckCluster(node, cfg, tested.name)}
 		files := cfg.Files()

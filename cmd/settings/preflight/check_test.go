@@ -90,7 +90,7 @@ func (b *bench) check() (settings.Report, string) {
 		b.file(settings.ClusterFileName, b.cluster, 0o600)
 	}
 	before := listing(b.t, b.dir)
-	r := Check(filepath.Join(b.dir, "node.json"), "")
+	r := Check(filepath.Join(b.dir, "node.json"), "", nil)
 	if after := listing(b.t, b.dir); after != before {
 		b.t.Errorf("check left something behind:\n%s\nwas:\n%s", after, before)
 	}
@@ -346,7 +346,7 @@ func TestCheckKnowsWhoseDataFolderItIs(t *testing.T) {
 		c.do(b)
 		b.file("node.json", b.node, 0o600)
 		b.file(settings.ClusterFileName, b.cluster, 0o600)
-		r := CheckFiles(filepath.Join(b.dir, "node.json"), "", nil)
+		r := CheckFiles(filepath.Join(b.dir, "node.json"), "", nil, nil)
 		var out bytes.Buffer
 		r.Print(&out)
 		got := strings.ReplaceAll(out.String(), b.dir+string(filepath.Separator), "")
@@ -369,7 +369,7 @@ func TestCheckKnowsWhoNeedsTheClusterFile(t *testing.T) {
 	e := newBench(t)
 	e.nodeKeys(`"Coordination": "etcd", "Etcd": {"Endpoints": ["http://127.0.0.1:1"]},`)
 	e.identity("etcd.json", "primary", "c")
-	if r := CheckFiles(e.file("node.json", e.node, 0o600), "", nil); !r.OK() {
+	if r := CheckFiles(e.file("node.json", e.node, 0o600), "", nil, nil); !r.OK() {
 		t.Errorf("a Primary whose cluster is in etcd: got %v", r.Faults)
 	}
 	w := newBench(t)
@@ -379,7 +379,7 @@ func TestCheckKnowsWhoNeedsTheClusterFile(t *testing.T) {
 	if r, out := w.check(); !r.OK() || !strings.Contains(out, "ok: a witness needs no SCOMConnectorConfig.json") {
 		t.Errorf("a witness: got\n%s", out)
 	}
-	r := Check(filepath.Join(b.dir, "node.json"), filepath.Join(b.dir, "typo.json"))
+	r := Check(filepath.Join(b.dir, "node.json"), filepath.Join(b.dir, "typo.json"), nil)
 	if r.OK() || !strings.Contains(r.Faults.Error(), "typo.json: there is no such file") {
 		t.Errorf("a file that was asked for: got %v", r.Faults)
 	}
@@ -485,7 +485,7 @@ func TestWhoRefusesWhatCanNeverWork(t *testing.T) {
 	if r, _ := b.check(); len(r.Faults) != 1 || len(r.Warnings) != 0 {
 		t.Errorf("check: %v, %v", r.Faults, r.Warnings)
 	}
-	if r := CheckFiles(filepath.Join(b.dir, "node.json"), "", nil); len(r.Faults) != 0 || len(r.Warnings) != 1 {
+	if r := CheckFiles(filepath.Join(b.dir, "node.json"), "", nil, nil); len(r.Faults) != 0 || len(r.Warnings) != 1 {
 		t.Errorf("doctor: %v, %v", r.Faults, r.Warnings)
 	}
 }

@@ -18,7 +18,10 @@ import (
 
 // checkMachine checks the ports and folders that node.json names.
 func (c checker) checkMachine(n *settings.Node) {
-	c.checkPorts(n, c.checkDataOwner(n))
+	owner := c.checkDataOwner(n)
+	if n.Dial == nil { // the ports of another network are not this machine's
+		c.checkPorts(n, owner)
+	}
 	c.checkDataDir(n)
 
 	if n.PairTakeover == "claim" && n.IsPairWithoutWitness() {

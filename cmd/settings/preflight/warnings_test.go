@@ -94,7 +94,7 @@ func TestCheckWarnsIfHTTPSUsesACertificateWithoutTheHost(t *testing.T) {
 			if err := errors.Join(pki.Write(filepath.Dir(path), issued.Files), os.WriteFile(path, []byte(text), 0o600)); err != nil {
 				t.Fatal(err)
 			}
-			if got := fmt.Sprint(Check(path, "").Warnings); strings.Contains(got, "does not name localhost") != want {
+			if got := fmt.Sprint(Check(path, "", nil).Warnings); strings.Contains(got, "does not name localhost") != want {
 				t.Errorf("issued for %q, with %s: got %s", host, text, got)
 			}
 		}
@@ -149,7 +149,7 @@ func TestCheckKnowsSealedSecrets(t *testing.T) {
 	put(settings.ClusterFileName, "{\n\"ScomServers\": [{\"ScomAddressHost\": \"s\", \"UserId\": \"u\",\n\"Password\": \""+sealed+
 		"\"}],\n\"MoogServers\": [{\"MoogUrl\": \"https://m/e\"}]}")
 	check := func() string {
-		report := Check(filepath.Join(dir, "node.json"), "")
+		report := Check(filepath.Join(dir, "node.json"), "", nil)
 		var out bytes.Buffer
 		report.Print(&out)
 		return out.String()

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -124,7 +125,7 @@ func (b *Bundle) addStatuses(
 			// This machine may not trust the CA of the member's pages. That matters only if a token
 			// is sent.
 			conf.InsecureSkipVerify = token == ""
-			c.Trust(conf)
+			c.HTTP.Transport = &http.Transport{DialContext: node.Dial, TLSClientConfig: conf, DisableKeepAlives: true}
 			wg.Go(func() { statuses[i], errs[i] = c.Status(ctx) })
 		}
 	}

@@ -119,7 +119,7 @@ func (p *reportPart) checkDial(ctx context.Context, step, address, refusedAdvice
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	start := time.Now()
-	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
+	conn, err := p.run.opt.Dial.DialContext(ctx, "tcp", address)
 	if err != nil {
 		f := evaluateDialError(address, err)
 		if errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, wsaConnRefused) {

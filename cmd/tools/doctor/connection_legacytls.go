@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"net"
 	"strings"
 
 	"scomconnector/poller/alert"
@@ -21,7 +20,7 @@ func (p *reportPart) probeLegacyTLS(ctx context.Context, r route) finding {
 	defer cancel()
 
 	firstHop := cmp.Or(r.proxy, r.target)
-	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", netfault.HostPort(firstHop))
+	conn, err := p.run.opt.Dial.DialContext(ctx, "tcp", netfault.HostPort(firstHop))
 	if err != nil {
 		return finding{}
 	}

@@ -40,6 +40,7 @@ type Options struct {
 	// Progress is called, from several goroutines, with the name of each slow step as it begins. It
 	// may be nil.
 	Progress func(doing string)
+	Dial     settings.DialFunc // connects to nodes, SCOM and destinations
 
 	capture *capture.Log // collects SCOM's responses for a bundle; otherwise nil
 }
@@ -215,7 +216,7 @@ func (run *checkRun) loadSettings() settings.Report {
 		explicitClient, _ = run.opt.localClient(n)
 	}
 
-	checked := preflight.CheckFiles(run.opt.NodeFile, run.opt.ClusterFile, explicitClient)
+	checked := preflight.CheckFiles(run.opt.NodeFile, run.opt.ClusterFile, explicitClient, run.opt.Dial)
 	run.node = checked.Node
 	run.cluster = checked.Cluster
 	switch {

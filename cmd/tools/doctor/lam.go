@@ -174,7 +174,7 @@ func (p *reportPart) checkGet(ctx context.Context, r route, secrets redact.Set, 
 	ctx, cancel := context.WithTimeout(ctx, 2*stepTimeout)
 	defer cancel()
 
-	transport := &http.Transport{TLSClientConfig: r.tls.Clone(), DisableKeepAlives: true}
+	transport := &http.Transport{DialContext: p.run.opt.Dial, TLSClientConfig: r.tls.Clone(), DisableKeepAlives: true}
 	netfault.UseProxy(transport, r.proxy)
 	defer transport.CloseIdleConnections()
 	var lacksClientCert atomic.Bool // the server requested a client certificate, and none was available

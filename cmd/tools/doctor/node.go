@@ -82,10 +82,11 @@ func (o Options) readToken(n *settings.Node) string {
 	return token
 }
 
-// localClient returns a client for the node on this machine, and its base URL.
+// localClient returns a client for the node on this machine, and its base URL. It sets n.Dial.
 func (o Options) localClient(n *settings.Node) (c *client.Client, base string) {
 	base = cmp.Or(o.URL, n.LocalURL())
 	c = client.New(base, cmp.Or(o.Token, o.readToken(n)))
+	n.Dial = o.Dial
 	c.HTTP.Transport = n.LocalTransport()
 	return c, base
 }
@@ -221,7 +222,7 @@ func (p *reportPart) checkPeerHealth(ctx context.Context, member cluster.Member)
 
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: p.run.node.MemberTLS()}
+	transport := &http.Transport{DialContext: p.run.opt.Dial, DisableKeepAlives: true, TLSClientConfig: p.run.node.MemberTLS()}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(member.Url, "/")+"/healthz", nil)
 	if err != nil {
 		p.add("page", failed(err.Error(), "correct its Url in Members"))
