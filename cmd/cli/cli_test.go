@@ -17,7 +17,6 @@ import (
 	"testing"
 	"time"
 
-	"scomconnector/cmd/daemon"
 	"scomconnector/test/freeport"
 	"scomconnector/test/testmain"
 )
@@ -29,7 +28,6 @@ func TestMain(m *testing.M) {
 	if os.Getenv("SCOMCONNECTOR_TEST_AS_PROGRAM") == "1" {
 		os.Exit(Run(context.Background(), ProcessEnv(), os.Args[1:]))
 	}
-	daemon.TestTimingVariable = "SCOMCONNECTOR_TEST_TIMING"
 	os.Exit(testmain.Run(m))
 }
 

@@ -1,17 +1,13 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/netip"
 	"os"
-	"os/signal"
 	"strconv"
-	"sync"
 	"syscall"
 	"time"
 
@@ -19,6 +15,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"scomconnector/cmd/demo"
+	"scomconnector/cmd/settings/preflight"
 	"scomconnector/poller/kit/typedtime"
 )
 
@@ -28,12 +26,9 @@ const maxStorm = 200_000
 
 // demoOptions are the flags of the demo.
 type demoOptions struct {
-	listen       netip.AddrPort // address of the Primary's pages; zero means the default
-	duration     time.Duration  // 0 means until Ctrl-C
-	storm        int            // number of alerts to raise at once
-	fault        demoFault
-	azure        bool
-	simulatorsIP string // if set, only the simulators run, at this address
+	demo.Options
+	duration     time.Duration // 0 means until Ctrl-C
+	simulatorsIP string        // if set, only the simulators run, at this address
 }
 
 func newDemoCommand() *cobra.Command {
@@ -50,18 +45,18 @@ that is removed at the end. Ctrl-C stops the demo.`,
   scomconnector demo --azure`,
 	}
 	flags := cmd.Flags()
-	var opts demoOptions
-	flags.BoolVar(&opts.azure, "azure", false, "add a simulated workspace of Azure Monitor Logs as another destination")
-	flags.Func("fault", "`WHAT` simulate a fault, to see how the pages report it: "+describeDemoFaults(),
+	opts := demoOptions{Version: version, Revision: revision}
+	flags.BoolVar(&opts.Azure, "azure", false, "add a simulated workspace of Azure Monitor Logs as another destination")
+	flags.Func("fault", "`WHAT` simulate a fault, to see how the pages report it: "+demo.DescribeFaults(),
 		func(s string) (err error) {
-			opts.fault, err = findDemoFault(s)
+			opts.Fault, err = demo.FindFault(s)
 			return err
 		})
 	flags.Func("listen",
 		"`IP:PORT` loopback address of the Primary's pages; by default 127.0.0.1:8085. If the port is in use, a free one is chosen",
 		func(s string) (err error) {
-			opts.listen, err = netip.ParseAddrPort(s)
-			if err != nil || !opts.listen.Addr().IsLoopback() {
+			opts.Listen, err = netip.ParseAddrPort(s)
+			if err != nil || !opts.Listen.Addr().IsLoopback() {
 				return errors.New("accepted is a loopback address with a port, such as 127.0.0.1:9000")
 			}
 			return nil
@@ -78,8 +73,8 @@ that is removed at the end. Ctrl-C stops the demo.`,
 	flags.Func("storm",
 		"`N` also raise N alerts at once, and show how fast they are delivered; PagerDuty and Slack do not get them",
 		func(s string) (err error) {
-			opts.storm, err = strconv.Atoi(s)
-			if err != nil || opts.storm < 0 || opts.storm > maxStorm {
+			opts.Storm, err = strconv.Atoi(s)
+			if err != nil || opts.Storm < 0 || opts.Storm > maxStorm {
 				return fmt.Errorf("accepted are 0 to %d", maxStorm)
 			}
 			return nil
@@ -104,67 +99,21 @@ func runDemo(ctx context.Context, t terminal, opts demoOptions) error {
 		defer cancel()
 	}
 	if opts.simulatorsIP != "" {
-		if opts.storm > 0 || opts.fault.name != "" || opts.azure || opts.listen.IsValid() {
+		if opts.Storm > 0 || opts.Fault != nil || opts.Azure || opts.Listen.IsValid() {
 			return usageError{errors.New("--storm, --fault, --azure and --listen are for the whole demo, not for --simulators")}
 		}
-		return runSimulators(ctx, t.out, opts.simulatorsIP)
+		return simulatorsHint(demo.RunSimulators(ctx, t.out, opts.simulatorsIP))
 	}
-	return runDemoCluster(ctx, t.out, opts)
+	return demo.Run(ctx, t.out, isTerminal(t.out), opts.Options)
 }
 
-// runDemoCluster runs the simulators and three nodes, until ctx is done or something fails.
-func runDemoCluster(ctx context.Context, to io.Writer, opts demoOptions) (err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	// Ignore SIGPIPE, as from "demo | head", which would end the process before it has removed its
-	// files.
-	signal.Ignore(syscall.SIGPIPE)
-	defer signal.Reset(syscall.SIGPIPE)
-	out := &demoScreen{out: to, isTerminal: isTerminal(to), onWriteError: cancel}
-
-	dir, err := os.MkdirTemp("", "scomconnector-demo-")
-	if err != nil {
-		return err
+// simulatorsHint adds a remedy to an error of listening at the address of --simulators.
+func simulatorsHint(err error) error {
+	if preflight.IsPortInUse(err) {
+		return hintedError{
+			err:  err,
+			hint: "another program uses that port: stop it, or give --simulators another address of this machine; the ports are 8080, 8081 and 8082",
+		}
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-
-	destinations := []demoDestination{(*demoEnvironment).startServiceNow}
-	if opts.azure {
-		destinations = append(destinations, (*demoEnvironment).startAzureWorkspace)
-	}
-	destinations = append(destinations, (*demoEnvironment).startPagerDuty, (*demoEnvironment).startSlack)
-	env, err := newDemoEnvironment(dir, cmp.Or(opts.listen, netip.MustParseAddrPort("127.0.0.1:8085")), destinations...)
-	if err != nil {
-		return err
-	}
-	defer env.Close()
-	env.createPage()
-	out.printLine("Starting the demo. Its files and logs are in %s", dir)
-
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	failures := make(chan error, len(env.nodes)+1)
-	start := func(name string, run func(context.Context) error) {
-		wg.Go(func() {
-			if err := run(ctx); err != nil {
-				failures <- fmt.Errorf("%s: %w", name, err)
-				cancel()
-			}
-		})
-	}
-	for _, n := range env.nodes {
-		start("node "+n.id, n.run)
-	}
-	start("the demo's page", env.servePage)
-
-	if err = env.runScenario(ctx, out, opts); ctx.Err() != nil {
-		err = nil
-	}
-	select {
-	case err = <-failures:
-	default:
-	}
-	cancel()
-	out.printLine("Stopping the demo.")
-	return err
+	return remedies{demo.ErrListen: "--simulators takes an address of this machine, such as 127.0.0.1"}.addTo(err)
 }

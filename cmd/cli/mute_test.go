@@ -2,7 +2,6 @@ package cli
 
 import (
 	"encoding/binary"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -11,70 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 	"unicode/utf16"
-
-	v1 "scomconnector/api/v1"
-	"scomconnector/poller/scom/scomtest"
 )
-
-func TestMutingAServerFromTheCommandLine(t *testing.T) {
-	s := live(t)
-	url := s.nodes[1].url // a follower
-	says := func(answer, line string, wantCode int, wants ...string) string {
-		t.Helper()
-		out, errs, code := typed(answer, append(words(line), "--url", url)...)
-		unwrapped := strings.Join(strings.Fields(out+errs), " ")
-		for _, want := range wants {
-			if code != wantCode || !strings.Contains(unwrapped, want) {
-				t.Fatalf("%s: got %d and\n%s%s\nwant %d and %q", line, code, out, errs, wantCode, want)
-			}
-		}
-		return out
-	}
-	raise := func(host string) {
-		s.group.Raise(scomtest.Alert{Name: "Disk is\x1b[2J full", Severity: scomtest.Error, Priority: 1, PrincipalName: host})
-	}
-	raise("mute01.contoso.com")
-
-	out := says("n\n", "mute --host mute01 --for 2d6h", exitFail, "(2 days 6 h)", "It matches 1 open alert.", "does not withdraw a page", "Nothing was changed.")
-	if strings.Contains(out, "\x1b") {
-		t.Errorf("an alert's name reaches the terminal as it is: %q", out)
-	}
-	says("n\n", "mute --host mute01 --for 8h", exitFail, v1.RepeatsNote)
-	says("", "mute --host mute01 --for 8h --json", exitFail, "add --yes")
-	says("", "mute --host '*' --for 8h --yes", exitFail, "use --all")
-	says("", "mute --host '*' --for 8h --yes --json", exitFail, "use --all")
-	says("", "mute --host mute01:5723 --for 8h --yes --json", exitFail, "leave out the port")
-	says("n\n", "mute --host mute02 --for 8h", exitFail, "warning: No alert matches")
-	says("n\n", "mute --host mute01.contoso.com. --for 8h", exitFail, "on mute01.contoso.com. It lasts", "It matches 1 open alert.")
-	says("", "mute list", exitOK, "Nothing is muted.")
-	says("", "mute list --json", exitOK, `"mutes": []`)
-
-	var m v1.Mute
-	out = says("", "mute --host mute02 --for 8h --comment 'disk swap' --yes --json", exitOK, `"host": "mute02"`)
-	if err := json.Unmarshal([]byte(out), &m); err != nil {
-		t.Fatalf("%v in %s", err, out)
-	}
-	raise("mute02.contoso.com")
-	eventually(t, "the list counts the alert", func() bool {
-		return strings.Contains(says("", "mute list", exitOK, m.ID, "disk swap"), "do not close themselves")
-	})
-	says("n\n", "mute extend --for 2h "+m.ID, exitFail, "Its present end is", "Nothing was changed.")
-	says("", "mute extend --for 2h --yes "+m.ID, exitOK, "now lasts until "+formatMuteTime(m.Until.Add(2*time.Hour)))
-	says("", "mute extend --for 40d --yes "+m.ID, exitFail, "more than 30 days")
-	says("n\n", "mute remove "+m.ID, exitFail, "1 open alert is then sent.", "More reminders follow", "do not close themselves", "Nothing was changed.")
-	says("y\n", "mute remove "+strings.ToUpper(m.ID), exitOK, "has ended. It held back 1 open alert.")
-	says("", "mute remove --yes "+m.ID, exitFail, "may have ended already")
-
-	says("y\n", "mute --host mute03 --object C: --at-end monitors --for 8h", exitOK, "a pager gets the open alerts of monitors")
-	var list v1.MuteList
-	if err := json.Unmarshal([]byte(says("", "mute list --json", exitOK, `"atEnd": "monitors"`)), &list); err != nil {
-		t.Fatal(err)
-	}
-	says("", "mute list", exitOK, `alerts of "C:" on mute03`, "AT END monitors:")
-	says("y\n", "mute remove "+list.Mutes[0].ID, exitOK, "failed during the mute pages at its next failure", "More reminders follow")
-}
 
 func TestAScriptsMuteReadsNoAlertsAndPrintsTheNodesWarning(t *testing.T) {
 	const mute = `{"id": "1a2b3c4d", "host": "web01", "warning": "secondary has not received it"}`

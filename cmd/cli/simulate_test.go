@@ -9,36 +9,7 @@ import (
 	"testing"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/scom/scomtest"
 )
-
-func TestALostPagerNeedsForce(t *testing.T) {
-	s := live(t)
-	s.group.Raise(scomtest.Alert{Name: "Site is down", Severity: scomtest.Error, PrincipalName: "iis08.contoso.com"})
-	s.group.Raise(scomtest.Alert{Name: "Disk is full", Severity: scomtest.Error, PrincipalName: "sql07.contoso.com"})
-	url := s.nodes[0].url
-	inUse, _, _ := typed("", "config", "show", "--url", url)
-	file := filepath.Join(t.TempDir(), "new.json")
-	text := strings.Replace(inUse, `"ConnectorName"`, `"Filter": "name != 'Site is down'", "ConnectorName"`, 1)
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-
-	for _, c := range []struct {
-		args []string
-		code int
-	}{
-		{args: []string{"simulate", file}, code: 3},
-		{args: []string{"config", "apply", file, "--yes"}, code: 1},
-		{args: []string{"config", "apply", file, "--yes", "--force"}, code: 0},
-	} {
-		out, errs, code := typed("", append(c.args, "--url", url)...)
-		_, listed, _ := strings.Cut(out, "NO PAGER would select 1 Critical alert")
-		if code != c.code || !strings.Contains(listed, `"Site is down" on iis08.contoso.com`) {
-			t.Errorf("%q: got exit code %d, want %d and the alert:\n%s%s", c.args, code, c.code, out, errs)
-		}
-	}
-}
 
 func TestAMistakeInSimulatedSettingsIsRecognisedByItsCause(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "draft.json")

@@ -36,17 +36,6 @@ func TestStatusNamesWhatWaitsForAPerson(t *testing.T) {
 	}
 }
 
-// The simulators take one account, and say which.
-func TestTheSimulatorsNameTheirAccount(t *testing.T) {
-	var out bytes.Buffer
-	printSimulatorAddresses(&out, "127.0.0.1")
-	for _, want := range []string{"http://127.0.0.1:8080/OperationsManager", `CONTOSO\svc-moogsoft, password simulated`} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("it lacks %q:\n%s", want, out.String())
-		}
-	}
-}
-
 // What the page says is said as it is true in a terminal: there is no page there, and a refused log-on is tried with a word only.
 func TestStatusNamesTheCommandThatIsTaken(t *testing.T) {
 	s := v1.Status{

@@ -44,7 +44,7 @@ var mayImport = map[string][]string{
 	"cmd/setup":              {"cluster", "poller/scom", "deploy/moogsoft", "deploy/service", "cmd/settings/"},
 	"cmd/daemon":             {"api/", "cluster/", "poller/", "publisher/", "deploy/service", "cmd/settings/"},
 	"cmd/tools":              {"api/", "cluster/", "poller/scom", "poller/syncback", "publisher/", "deploy/service", "cmd/settings/", "cmd/daemon"},
-	"cmd/demo":               {},
+	"cmd/demo":               {"api/client", "cluster", "cmd/daemon", "cmd/settings"},
 	"cmd/cli":                {"api/", "cluster/", "poller/", "publisher/", "cmd/", "deploy/service"},
 	"cmd/scomconnector":      {"cmd/cli"},
 	"deploy/moogsoft":        {},
@@ -155,7 +155,7 @@ func checkImport(t *testing.T, from, imp string) {
 			t.Errorf("%s imports %s: only the standard library is allowed there", from, imp)
 		}
 	case slices.Contains(fakes, to):
-		if own != "cmd/cli" && own != "cmd/demo" {
+		if own != "cmd/demo" {
 			t.Errorf("%s imports the fake %s: only tests and the demo may", from, to)
 		}
 	case !slices.ContainsFunc(slices.Concat(mayImport[own], []string{own, "poller/alert", "poller/ledger", "poller/kit"}), covers):

@@ -244,11 +244,11 @@ func (w *world) start(id string) {
 		node.Dir = cmp.Or(w.folder(id), w.dataDir) // a single node writes a marker there
 	}
 	w.logsInto(&opts, id)
-	if w.adjust != nil {
-		w.adjust(&opts)
-	}
 	if id != "witness" {
 		opts.ClusterText = []byte(w.clusterText())
+	}
+	if w.adjust != nil {
+		w.adjust(&opts)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	r := &running{cancel: cancel, done: make(chan error, 1)}

@@ -1,6 +1,5 @@
 // Package receiving serves the demo's web page, which shows what people would see in the simulated
-// Moogsoft, PagerDuty and Slack. Only the demo command in cmd/cli uses it. Read
-// receiving.go first.
+// Moogsoft, PagerDuty and Slack. Only package demo uses it. Read receiving.go first.
 //
 // The page shows only what the simulators have received, and never changes SCOM itself. When a
 // visitor closes an alert, the close reaches SCOM as it does in production: Moogsoft sends a close

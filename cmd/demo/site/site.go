@@ -1,5 +1,5 @@
-// Package site raises and closes the demo's everyday alerts in a simulated SCOM. Only the demo
-// command in cmd/cli uses it. Read site.go first. faults.go defines the alerts.
+// Package site raises and closes the demo's everyday alerts in a simulated SCOM. Only package demo
+// uses it. Read site.go first. faults.go defines the alerts.
 //
 // Unlike scomtest's SimulateActivity, it has few servers and a slow pace, so that a visitor can
 // read every alert, and a pager keeps up.

@@ -1,4 +1,4 @@
-package cli
+package demo
 
 import (
 	"strings"
@@ -9,7 +9,7 @@ import (
 func TestTheDemosProgressScrollsNothingAway(t *testing.T) {
 	for terminal, want := range map[bool]string{true: "address\n\r1,000\r7    \r \rend\n", false: "address\nend\n"} {
 		var got strings.Builder
-		out := demoScreen{out: &got, isTerminal: terminal}
+		out := screen{out: &got, isTerminal: terminal}
 		out.printLine("address")
 		out.showProgress("1,000")
 		out.showProgress("7")

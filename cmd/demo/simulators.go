@@ -1,4 +1,4 @@
-package cli
+package demo
 
 import (
 	"context"
@@ -12,7 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"scomconnector/cmd/settings/preflight"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 )
@@ -24,13 +23,16 @@ const (
 	simTallyPort = "8082"
 )
 
-// maxDemoEvents is how many events the LAM (Moogsoft's receiver of events) may keep with
+// maxEvents is how many events the LAM (Moogsoft's receiver of events) may keep with
 // --simulators.
-const maxDemoEvents = 250_000
+const maxEvents = 250_000
 
-// runSimulators runs only the simulators, for nodes that run elsewhere, until ctx is done.
-func runSimulators(ctx context.Context, out io.Writer, host string) error {
-	env := &demoEnvironment{group: scomtest.New(scomtest.Options{
+// ErrListen means that a simulator cannot listen at its address.
+var ErrListen = errors.New("the simulators listen")
+
+// RunSimulators runs only the simulators, for nodes that run elsewhere, until ctx is done.
+func RunSimulators(ctx context.Context, out io.Writer, host string) error {
+	env := &environment{group: scomtest.New(scomtest.Options{
 		Name:         "DEMO-MG",
 		Seed:         uint64(time.Now().UnixNano()),
 		NoVersionLog: true,
@@ -69,11 +71,7 @@ func runSimulators(ctx context.Context, out io.Writer, host string) error {
 		var lc net.ListenConfig
 		ln, err := lc.Listen(ctx, "tcp", net.JoinHostPort(host, port))
 		if err != nil {
-			hint := "--simulators takes an address of this machine, such as 127.0.0.1"
-			if preflight.IsPortInUse(err) {
-				hint = "another program uses that port: stop it, or give --simulators another address of this machine; the ports are 8080, 8081 and 8082"
-			}
-			return hintedError{err: fmt.Errorf("the simulators listen: %w", err), hint: hint}
+			return fmt.Errorf("%w: %w", ErrListen, err)
 		}
 		serve(ln)
 	}
@@ -103,8 +101,8 @@ func printSimulatorAddresses(out io.Writer, host string) {
 }
 
 // waitForShutdown returns when ctx is done, when a simulator fails, or when the LAM holds more than
-// maxDemoEvents events.
-func (s *demoEnvironment) waitForShutdown(ctx context.Context, failed <-chan error) error {
+// maxEvents events.
+func (s *environment) waitForShutdown(ctx context.Context, failed <-chan error) error {
 	for {
 		select {
 		case <-ctx.Done():
@@ -112,9 +110,9 @@ func (s *demoEnvironment) waitForShutdown(ctx context.Context, failed <-chan err
 		case err := <-failed:
 			return err
 		case <-time.After(10 * time.Second):
-			if s.lam.Counts().Events > maxDemoEvents {
+			if s.lam.Counts().Events > maxEvents {
 				return fmt.Errorf("the simulated LAM has accepted %d events, and keeps them all in memory: restart it",
-					maxDemoEvents)
+					maxEvents)
 			}
 		}
 	}
@@ -130,7 +128,7 @@ type deliveryTally struct {
 
 // serveTally responds with a deliveryTally. An alert that is still in flight, or is filtered out,
 // counts as missing.
-func (s *demoEnvironment) serveTally(w http.ResponseWriter) {
+func (s *environment) serveTally(w http.ResponseWriter) {
 	counts := s.lam.Counts()
 	tally := deliveryTally{Events: counts.Events, Duplicates: counts.Duplicates, Missing: []string{}}
 	for _, alert := range s.group.Snapshot() {

@@ -1,4 +1,4 @@
-package cli
+package demo
 
 import (
 	"fmt"
@@ -10,9 +10,9 @@ import (
 	"scomconnector/publisher/publishertest"
 )
 
-// startServiceNow is the demoDestination for ServiceNow, which gets only errors. Unlike a pager or
+// startServiceNow is the destination for ServiceNow, which gets only errors. Unlike a pager or
 // a chat it has no rate limit, so it keeps up with --storm.
-func (s *demoEnvironment) startServiceNow(_ string, ip netip.Addr) (string, error) {
+func (s *environment) startServiceNow(_ string, ip netip.Addr) (string, error) {
 	ln, err := listenOrFreePort(ip, 0)
 	if err != nil {
 		return "", err
@@ -20,14 +20,14 @@ func (s *demoEnvironment) startServiceNow(_ string, ip netip.Addr) (string, erro
 	hasKey := func(r *http.Request) bool { return r.Header.Get("X-Sn-Apikey") == "simulated" }
 	instance := publishertest.NewServiceNow(publishertest.ServiceNowAccess{LoggedOn: hasKey})
 	instance.Serve(ln)
-	s.otherReceivers = append(s.otherReceivers, demoReceiver{name: "ServiceNow", demoSimulator: instance.Receiver})
+	s.otherReceivers = append(s.otherReceivers, receiver{name: "ServiceNow", simulator: instance.Receiver})
 	return fmt.Sprintf(`{"Name": "servicenow", "Type": "servicenow", "Url": "http://%s", "ApiKey": "plain:simulated",
       "Filter": "severity == 'Error'"}`, ln.Addr()), nil
 }
 
-// startPagerDuty is the demoDestination for PagerDuty, which gets only errors. Resolving an
+// startPagerDuty is the destination for PagerDuty, which gets only errors. Resolving an
 // incident there closes the alert in SCOM.
-func (s *demoEnvironment) startPagerDuty(_ string, ip netip.Addr) (string, error) {
+func (s *environment) startPagerDuty(_ string, ip netip.Addr) (string, error) {
 	const routingKey = "simulated00000000000000000000000"
 	ln, err := listenOrFreePort(ip, 0)
 	if err != nil {
@@ -36,21 +36,21 @@ func (s *demoEnvironment) startPagerDuty(_ string, ip netip.Addr) (string, error
 	s.pager = publishertest.NewPagerDuty(routingKey)
 	s.pager.Configure(publishertest.PagerSetup{APIKey: "simulated"})
 	s.pager.Serve(ln)
-	s.otherReceivers = append(s.otherReceivers, demoReceiver{name: "PagerDuty", demoSimulator: s.pager})
+	s.otherReceivers = append(s.otherReceivers, receiver{name: "PagerDuty", simulator: s.pager})
 	return fmt.Sprintf(`{"Name": "pagerduty", "Type": "pagerduty", "Url": %q, "RoutingKey": "plain:%s", "ApiKey": "plain:simulated",
       "Filter": "severity == 'Error' and !inMaintenance", "SyncBack": ["close"],
       %s}`, s.pager.URL(), routingKey, siteSelectionKeys()), nil
 }
 
-// startSlack is the demoDestination for a channel in Slack.
-func (s *demoEnvironment) startSlack(_ string, ip netip.Addr) (string, error) {
+// startSlack is the destination for a channel in Slack.
+func (s *environment) startSlack(_ string, ip netip.Addr) (string, error) {
 	ln, err := listenOrFreePort(ip, 0)
 	if err != nil {
 		return "", err
 	}
 	s.chat = publishertest.NewSlack()
 	s.chat.Serve(ln)
-	s.otherReceivers = append(s.otherReceivers, demoReceiver{name: "Slack", demoSimulator: s.chat})
+	s.otherReceivers = append(s.otherReceivers, receiver{name: "Slack", simulator: s.chat})
 	return fmt.Sprintf(
 		`{"Name": "slack", "Type": "slack", "Url": "http://%s", "UrlSecret": "plain:%s",
       %s}`, ln.Addr(), s.chat.URL(), siteSelectionKeys()), nil

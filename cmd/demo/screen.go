@@ -1,13 +1,13 @@
-package cli
+package demo
 
 import (
 	"fmt"
 	"io"
 )
 
-// demoScreen prints the demo's output, with one progress line at the bottom. It is not safe for
+// screen prints the demo's output, with one progress line at the bottom. It is not safe for
 // concurrent use.
-type demoScreen struct {
+type screen struct {
 	out           io.Writer
 	isTerminal    bool
 	onWriteError  func() // called when a write fails, as when the reader of a pipe has exited
@@ -15,7 +15,7 @@ type demoScreen struct {
 }
 
 // printLine replaces the progress line with a permanent line of text.
-func (s *demoScreen) printLine(format string, args ...any) {
+func (s *screen) printLine(format string, args ...any) {
 	if s.progressWidth > 0 {
 		s.showProgress("")
 		s.write("\r")
@@ -25,14 +25,14 @@ func (s *demoScreen) printLine(format string, args ...any) {
 
 // showProgress overwrites the last line of a terminal, and does nothing for other output. It uses
 // no escape sequences, because older Windows consoles would print them.
-func (s *demoScreen) showProgress(text string) {
+func (s *screen) showProgress(text string) {
 	if s.isTerminal {
 		s.write(fmt.Sprintf("\r%-*s", s.progressWidth, text))
 		s.progressWidth = len(text)
 	}
 }
 
-func (s *demoScreen) write(text string) {
+func (s *screen) write(text string) {
 	if _, err := io.WriteString(s.out, text); err != nil {
 		s.onWriteError()
 	}

@@ -1,4 +1,4 @@
-package cli
+package demo
 
 import (
 	"context"
@@ -7,11 +7,11 @@ import (
 	"io"
 	"net"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"time"
 
 	"scomconnector/cluster"
+	"scomconnector/cluster/pki"
 	"scomconnector/cmd/daemon"
 	"scomconnector/cmd/demo/receiving"
 	"scomconnector/cmd/demo/site"
@@ -21,54 +21,56 @@ import (
 	"scomconnector/publisher/publishertest"
 )
 
-// demoEnvironment holds the demo's simulators and nodes.
-type demoEnvironment struct {
+// environment holds the demo's simulators and nodes.
+type environment struct {
 	group          *scomtest.Group // the simulated SCOM management group
 	console        *scomtest.Console
 	lam            *publishertest.Receiver  // Moogsoft's receiver of events
 	pager          *publishertest.PagerDuty // nil before startPagerDuty
 	chat           *publishertest.Slack     // nil before startSlack
-	otherReceivers []demoReceiver           // the destinations besides Moogsoft
-	nodes          []*demoNode
+	otherReceivers []receiver               // the destinations besides Moogsoft
+	nodes          []*node
 
 	page         *receiving.Page // shows what the destinations have received; nil before createPage
 	pageListener net.Listener    // opened early, because the nodes' settings link to the page
 }
 
-// demoReceiver is the simulator of a destination.
-type demoReceiver struct {
+// receiver is the simulator of a destination.
+type receiver struct {
 	name string
-	demoSimulator
+	simulator
 }
 
-// demoSimulator is the part of a destination's simulator that the demo uses.
-type demoSimulator interface {
+// simulator is the part of a destination's simulator that the demo uses.
+type simulator interface {
 	Counts() publishertest.Counts
 	Received() []publishertest.Event
 	Groom(before time.Time)
 	Close()
 }
 
-// demoDestination starts the simulator of a destination, adds it to the environment, and returns
+// destination starts the simulator of a destination, adds it to the environment, and returns
 // its entry for Destinations in the settings.
-type demoDestination func(s *demoEnvironment, dir string, ip netip.Addr) (entry string, err error)
+type destination func(s *environment, dir string, ip netip.Addr) (entry string, err error)
 
-// demoNode is one of the demo's nodes, which run in this process.
-type demoNode struct {
+// node is one of the demo's nodes, which run in this process.
+type node struct {
 	id   string
 	role cluster.Role
 	dir  string
 	url  string
+	// clusterText is the file of the cluster's settings, which only the Primary has.
+	clusterText []byte
 	// The listeners are opened early and passed to the daemon, so that no other program takes their
 	// ports.
 	apiListener, clusterListener net.Listener
 }
 
-// newDemoEnvironment starts the simulators and writes the nodes' files. The Primary's pages are
+// newEnvironment starts the simulators and writes the nodes' files. The Primary's pages are
 // served at listen if that port is free, and everything else on free ports of the same IP address.
-func newDemoEnvironment(dir string, listen netip.AddrPort, destinations ...demoDestination) (*demoEnvironment, error) {
+func newEnvironment(dir string, listen netip.AddrPort, destinations ...destination) (*environment, error) {
 	ip := listen.Addr()
-	s := &demoEnvironment{group: scomtest.New(scomtest.Options{
+	s := &environment{group: scomtest.New(scomtest.Options{
 		Name: "DEMO-MG", Seed: uint64(time.Now().UnixNano()), NoVersionLog: true, Computers: site.Servers(),
 		ResetOnClose: true, // otherwise SCOM would refuse a visitor's close of any monitor's alert
 	})}
@@ -89,7 +91,7 @@ func newDemoEnvironment(dir string, listen netip.AddrPort, destinations ...demoD
 		return nil, err
 	}
 
-	for i, node := range []demoNode{
+	for i, n := range []node{
 		{id: "primary", role: cluster.Primary},
 		{id: "secondary", role: cluster.Secondary},
 		{id: "witness", role: cluster.Witness},
@@ -98,17 +100,17 @@ func newDemoEnvironment(dir string, listen netip.AddrPort, destinations ...demoD
 		if i == 0 {
 			port = listen.Port()
 		}
-		node.dir = filepath.Join(dir, node.id)
-		node.apiListener, err = listenOrFreePort(ip, port)
+		n.dir = filepath.Join(dir, n.id)
+		n.apiListener, err = listenOrFreePort(ip, port)
 		if err != nil {
 			return nil, err
 		}
-		node.clusterListener, err = listenOrFreePort(ip, 0)
+		n.clusterListener, err = listenOrFreePort(ip, 0)
 		if err != nil {
 			return nil, err
 		}
-		node.url = "http://" + node.apiListener.Addr().String()
-		s.nodes = append(s.nodes, &node)
+		n.url = "http://" + n.apiListener.Addr().String()
+		s.nodes = append(s.nodes, &n)
 	}
 
 	entries := ""
@@ -128,7 +130,7 @@ func newDemoEnvironment(dir string, listen netip.AddrPort, destinations ...demoD
 }
 
 // Close stops the simulators.
-func (s *demoEnvironment) Close() {
+func (s *environment) Close() {
 	s.console.Close()
 	s.lam.Close()
 	if s.pageListener != nil {
@@ -150,16 +152,13 @@ func listenOrFreePort(ip netip.Addr, port uint16) (net.Listener, error) {
 }
 
 // writeNodeFiles writes the node's node.json, and for the Primary also the cluster's settings.
-func (s *demoEnvironment) writeNodeFiles(n *demoNode, scomAddress, lamAddress, destinationEntries string) error {
-	if err := os.MkdirAll(n.dir, 0o700); err != nil {
-		return err
-	}
+func (s *environment) writeNodeFiles(n *node, scomAddress, lamAddress, destinationEntries string) error {
 	members := ""
 	for _, m := range s.nodes {
 		members += fmt.Sprintf("    {\"NodeID\": %q, \"Role\": %q, \"ClusterAddress\": %q, \"Url\": %q},\n",
 			m.id, m.role, m.clusterListener.Addr(), m.url)
 	}
-	node := fmt.Sprintf(`{
+	nodeText := fmt.Appendf(nil, `{
   "NodeID": %q, "Role": %q,
   "ListenAddress": %q, "AdvertiseUrl": %q,
   "ClusterAddress": %q,
@@ -170,13 +169,13 @@ func (s *demoEnvironment) writeNodeFiles(n *demoNode, scomAddress, lamAddress, d
 %s  ],
 }
 `, n.id, n.role, n.apiListener.Addr(), n.url, n.clusterListener.Addr(), members)
-	if err := writeNewFile(filepath.Join(n.dir, "node.json"), []byte(node)); err != nil {
+	if err := pki.Write(n.dir, []pki.File{{Name: "node.json", Text: nodeText}}); err != nil {
 		return err
 	}
 	if n.role != cluster.Primary {
 		return nil
 	}
-	return writeNewFile(filepath.Join(n.dir, settings.ClusterFileName), fmt.Appendf(nil, `{
+	n.clusterText = fmt.Appendf(nil, `{
   "ScomServers": [{"ScomAddressHost": "simulated-scom", "Url": %q,
     "Domain": "CONTOSO", "UserId": "svc-moogsoft", "Password": "plain:simulated", "Priority": 1}],
   "MoogServers": [{"MoogUrl": %q, "MoogAddressDisplay": "simulated LAM"}],
@@ -184,25 +183,31 @@ func (s *demoEnvironment) writeNodeFiles(n *demoNode, scomAddress, lamAddress, d
   "WebConsoleUrl": %q,
 }
 `, "http://"+scomAddress+"/OperationsManager", "http://"+lamAddress+"/events/scom_lam", destinationEntries,
-		s.pageURL()+receiving.ConsolePath))
+		s.pageURL()+receiving.ConsolePath)
+	return pki.Write(n.dir, []pki.File{{Name: settings.ClusterFileName, Text: n.clusterText}})
 }
 
-func (n *demoNode) run(ctx context.Context) error {
-	opts, err := loadOptions(settingsPaths{
-		node:    filepath.Join(n.dir, "node.json"),
-		cluster: filepath.Join(n.dir, settings.ClusterFileName),
-	}, false)
+func (n *node) run(ctx context.Context, demo Options) error {
+	local, faults := settings.LoadNode(filepath.Join(n.dir, "node.json"))
+	if err := faults.Err(); err != nil {
+		return err
+	}
+	logConfig := logging.Config{File: local.Log.File, MaxSizeMB: local.Log.MaxSizeMB, MaxBackups: local.Log.MaxBackups}
+	log, err := logging.Open(logConfig, io.Discard)
 	if err != nil {
 		return err
 	}
-	log, err := logging.Open(logConfig(opts.Node.Log, ""), io.Discard)
-	if err != nil {
-		return err
-	}
-	opts.Log = log.Logger()
-	opts.Audit = log.Audit()
-	opts.LogLevels = log
-	opts.Listener = n.apiListener
-	opts.ClusterListener = n.clusterListener
-	return errors.Join(daemon.Run(ctx, opts), log.Close())
+	err = daemon.Run(ctx, daemon.Options{
+		Node:            local,
+		ClusterFile:     filepath.Join(n.dir, settings.ClusterFileName),
+		ClusterText:     n.clusterText,
+		Version:         demo.Version,
+		Revision:        demo.Revision,
+		Log:             log.Logger(),
+		Audit:           log.Audit(),
+		LogLevels:       log,
+		Listener:        n.apiListener,
+		ClusterListener: n.clusterListener,
+	})
+	return errors.Join(err, log.Close())
 }

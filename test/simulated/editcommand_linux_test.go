@@ -1,15 +1,13 @@
-package cli
+package simulated
 
 import (
-	"fmt"
 	"math/rand/v2"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/settings/preflight"
+	"scomconnector/test/testmain"
 )
 
 // arbitrarySettings adds texts and comments that look like secrets, many of them alike once they are masked.
@@ -37,56 +35,45 @@ func arbitrarySettings(r *rand.Rand, base, hook string) string {
 }
 
 func TestAnEditChangesOnlyWhatWasEdited(t *testing.T) {
-	s := live(t)
-	nodeFile := filepath.Join(s.nodes[0].dir, "node.json")
-	own, _ := settings.LoadNode(nodeFile)
-	stored := func(t *testing.T) string {
-		active, err := preflight.ReadInUse(own)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(active.Text)
-	}
-	change := func(t *testing.T, args ...string) string {
-		out, errs, code := typed("", append(args, "--yes", "--force", "--node", nodeFile)...)
-		if code != 0 || strings.Contains(errs, "real text") || strings.Contains(out+errs, "u:pw") {
-			t.Fatalf("%v: exit code %d, prints\n%s%s", args, code, out, errs)
-		}
-		return stored(t)
-	}
-	first, _ := settings.ParseCluster("", []byte(stored(t)), settings.Options{})
-	base := "{" + regexp.MustCompile(`(?s)"ScomServers": \[.*?\]`).FindString(stored(t)) + "}\n"
-	hook := first.MoogServers[0].Address
-	added := regexp.MustCompile(`\r?\n[ \t]*\{\s+"Name": "added"[^}]*\}`)
-	withoutCommas := strings.NewReplacer(",", "").Replace
+	testmain.SkipUnlessReal(t)
 	t.Setenv("VISUAL", "sed -i s/unedited/edited/")
-	for seed := range uint64(8) {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			text := arbitrarySettings(rand.New(rand.NewPCG(seed, 0)), base, hook)
-			file := filepath.Join(t.TempDir(), "new.json")
-			write(t, file, text)
-			want := strings.Replace(change(t, "config", "apply", file), "unedited", "edited", 1)
-			if got := change(t, "config", "edit"); got != want {
-				t.Fatalf("config edit stores\n%s\nwant\n%s", got, want)
-			}
-			got := change(t, "destination", "add", "webhook", "--name", "added", "--address", hook)
-			if rest := added.ReplaceAllString(got, ""); len(rest) != len(want)+len(",") || withoutCommas(rest) != withoutCommas(want) {
-				t.Fatalf("destination add stores\n%s\nwant one more entry in\n%s", got, want)
-			}
-		})
-	}
-
 	t.Setenv("TMPDIR", t.TempDir()) // for the edit that is kept
-	t.Setenv("VISUAL", "sed -i s/@host/@other/")
-	if _, errs, code := typed("", "config", "edit", "--yes", "--force", "--node", nodeFile); code != 1 || !strings.Contains(errs, "write the real text") {
-		t.Errorf("an edited Filter with a mask: exit code %d, prints\n%s", code, errs)
-	}
+	aloneAtTerminal(t, site{}, func(w *world) {
+		w.startNodes()
+		node, _ := settings.LoadNode(w.file("node.json"))
+		change := func(line string) (stored string) {
+			w.runs(line+" --yes --force", 0, "!real text", "!u:pw")
+			active, err := node.ReadActiveCopy()
+			if err != nil {
+				w.t.Fatal(err)
+			}
+			return string(active.Text)
+		}
+		const hook = "http://127.0.2.1:80/events/scom"
+		base := "{\n  " + regexp.MustCompile(`"ScomServers": \[.*?\]`).FindString(w.clusterText()) + "}\n"
+		added := regexp.MustCompile(`\r?\n[ \t]*\{\s+"Name": "added"[^}]*\}`)
+		withoutCommas := strings.NewReplacer(",", "").Replace
+		for seed := range testmain.Size[uint64](3, 8) {
+			file := w.writeFile("new.json", arbitrarySettings(rand.New(rand.NewPCG(seed, 0)), base, hook))
+			want := strings.Replace(change("config apply "+file), "unedited", "edited", 1)
+			if got := change("config edit"); got != want {
+				w.t.Fatalf("seed=%d: config edit stores\n%s\nwant\n%s", seed, got, want)
+			}
+			got := change("destination add webhook --name added --address " + hook)
+			if rest := added.ReplaceAllString(got, ""); len(rest) != len(want)+len(",") || withoutCommas(rest) != withoutCommas(want) {
+				w.t.Fatalf("seed=%d: destination add stores\n%s\nwant one more entry in\n%s", seed, got, want)
+			}
+		}
+
+		w.t.Setenv("VISUAL", "sed -i s/@host/@other/") // edits a Filter that has a mask
+		w.runs("config edit --yes --force", 1, "write the real text")
+	})
 }
 
 // The same without a cluster, which allows many more files.
 func TestMaskingAndUnmaskingLoseNothing(t *testing.T) {
 	edit := strings.NewReplacer("unedited", "edited").Replace
-	for seed := range uint64(200) {
+	for seed := range testmain.Size[uint64](50, 200) {
 		text := arbitrarySettings(rand.New(rand.NewPCG(seed, 1)), "{\"ScomServers\": []}\n", "https://hook")
 		if got := string(settings.Unmasked([]byte(edit(string(settings.Masked([]byte(text))))), []byte(text))); got != edit(text) {
 			t.Fatalf("seed=%d: got\n%s\nwant\n%s", seed, got, edit(text))

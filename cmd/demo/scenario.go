@@ -1,4 +1,4 @@
-package cli
+package demo
 
 import (
 	"bytes"
@@ -20,17 +20,17 @@ import (
 )
 
 const (
-	// demoStepTimeout is how long the demo waits for each step of its scenario.
-	demoStepTimeout = 30 * time.Second
-	// demoRetention is how often the simulators are pruned, and the age from which finished alerts
+	// stepTimeout is how long the demo waits for each step of its scenario.
+	stepTimeout = 30 * time.Second
+	// retention is how often the simulators are pruned, and the age from which finished alerts
 	// are dropped. It bounds their memory, so that a demo can run for days.
-	demoRetention = time.Hour
+	retention = time.Hour
 )
 
 // runScenario prints the addresses, plays the examples, and then keeps raising alerts until ctx is
 // done. Even with all flags, its output has fewer than 24 lines of 80 characters, so the addresses
 // stay on the screen.
-func (s *demoEnvironment) runScenario(ctx context.Context, out *demoScreen, opts demoOptions) error {
+func (s *environment) runScenario(ctx context.Context, out *screen, opts Options) error {
 	servers := site.New(s.group)
 	if err := s.awaitLeader(ctx, s.nodes[0].url); err != nil {
 		return err
@@ -45,14 +45,14 @@ func (s *demoEnvironment) runScenario(ctx context.Context, out *demoScreen, opts
 	if err := s.playExamples(ctx, out, servers); err != nil {
 		return err
 	}
-	if opts.storm > 0 {
-		if err := s.raiseStorm(ctx, out, opts.storm); err != nil {
+	if opts.Storm > 0 {
+		if err := s.raiseStorm(ctx, out, opts.Storm); err != nil {
 			return err
 		}
 	}
-	if opts.fault.inject != nil {
-		opts.fault.inject(s)
-		out.printLine("Simulated fault: %s.", opts.fault.description)
+	if opts.Fault != nil {
+		opts.Fault.inject(s)
+		out.printLine("Simulated fault: %s.", opts.Fault.description)
 	}
 
 	var wg sync.WaitGroup
@@ -66,7 +66,7 @@ func (s *demoEnvironment) runScenario(ctx context.Context, out *demoScreen, opts
 
 // playExamples raises the first alerts. It waits until the simulators show the outcome of three
 // examples, and prints them.
-func (s *demoEnvironment) playExamples(ctx context.Context, out *demoScreen, servers *site.Site) error {
+func (s *environment) playExamples(ctx context.Context, out *screen, servers *site.Site) error {
 	var warningID, errorID string
 	for _, f := range site.InitialFaults {
 		switch id := servers.Raise(f); {
@@ -87,7 +87,7 @@ func (s *demoEnvironment) playExamples(ctx context.Context, out *demoScreen, ser
 		return err
 	}
 
-	names := lists.Map(s.receivers(), func(r demoReceiver) string { return r.name })
+	names := lists.Map(s.receivers(), func(r receiver) string { return r.name })
 	out.printLine("\nSCOM and the destinations are simulated. Find these on the Alerts page:")
 	out.printLine("  sql07  an error, delivered to %s", human.List(names, "and"))
 	out.printLine("  web03  a warning, delivered to Moogsoft and filtered out for ServiceNow")
@@ -99,9 +99,9 @@ func (s *demoEnvironment) playExamples(ctx context.Context, out *demoScreen, ser
 	return nil
 }
 
-func awaitDelivery(ctx context.Context, id string, to []demoReceiver) error {
+func awaitDelivery(ctx context.Context, id string, to []receiver) error {
 	for _, r := range to {
-		if err := demoAwait(ctx, "an alert did not reach "+r.name, func(context.Context) bool {
+		if err := await(ctx, "an alert did not reach "+r.name, func(context.Context) bool {
 			return r.hasReceived(id)
 		}); err != nil {
 			return err
@@ -112,18 +112,18 @@ func awaitDelivery(ctx context.Context, id string, to []demoReceiver) error {
 
 // closeFromMoogsoft closes an alert in the simulated Moogsoft, and waits until SCOM has closed it
 // too.
-func (s *demoEnvironment) closeFromMoogsoft(ctx context.Context, id string) error {
+func (s *environment) closeFromMoogsoft(ctx context.Context, id string) error {
 	if err := s.page.Moogsoft.Close(ctx, id); err != nil {
 		return err
 	}
-	return demoAwait(ctx, "the close request was accepted, but SCOM did not close the alert", func(context.Context) bool {
+	return await(ctx, "the close request was accepted, but SCOM did not close the alert", func(context.Context) bool {
 		a, _ := s.group.Get(id)
 		return a.ResolutionState == scomtest.Closed
 	})
 }
 
 // raiseStorm raises n alerts at once and shows how fast they are delivered to Moogsoft.
-func (s *demoEnvironment) raiseStorm(ctx context.Context, out *demoScreen, n int) error {
+func (s *environment) raiseStorm(ctx context.Context, out *screen, n int) error {
 	before := s.lam.Counts().Events
 	start := time.Now()
 	raised := make(chan error, 1)
@@ -145,9 +145,9 @@ func (s *demoEnvironment) raiseStorm(ctx context.Context, out *demoScreen, n int
 }
 
 // showTotals updates the totals of delivered events on the last line, until ctx is done.
-func (s *demoEnvironment) showTotals(ctx context.Context, out *demoScreen) {
+func (s *environment) showTotals(ctx context.Context, out *screen) {
 	for range retry.Every(ctx, time.Second) {
-		totals := lists.Map(s.receivers(), func(r demoReceiver) string { return human.Number(r.Counts().Events) + " to " + r.name })
+		totals := lists.Map(s.receivers(), func(r receiver) string { return human.Number(r.Counts().Events) + " to " + r.name })
 		out.showProgress(totalsLine(totals))
 	}
 }
@@ -163,10 +163,10 @@ func totalsLine(totals []string) string {
 }
 
 // pruneSimulators periodically drops the recorded events, and the finished alerts that are older
-// than demoRetention, until ctx is done.
-func (s *demoEnvironment) pruneSimulators(ctx context.Context) {
-	for retry.Sleep(ctx, demoRetention) {
-		before := time.Now().Add(-demoRetention)
+// than retention, until ctx is done.
+func (s *environment) pruneSimulators(ctx context.Context) {
+	for retry.Sleep(ctx, retention) {
+		before := time.Now().Add(-retention)
 		s.group.Groom(before)
 		for _, r := range s.receivers() {
 			r.Groom(before)
@@ -175,31 +175,31 @@ func (s *demoEnvironment) pruneSimulators(ctx context.Context) {
 }
 
 // receivers returns the simulators of all destinations, beginning with Moogsoft.
-func (s *demoEnvironment) receivers() []demoReceiver {
-	return append([]demoReceiver{{name: "Moogsoft", demoSimulator: s.lam}}, s.otherReceivers...)
+func (s *environment) receivers() []receiver {
+	return append([]receiver{{name: "Moogsoft", simulator: s.lam}}, s.otherReceivers...)
 }
 
 // hasReceived reports whether the destination has accepted an event for the alert. It searches the
 // whole body, because each type of destination has the ID in a different field.
-func (r demoReceiver) hasReceived(id string) bool {
+func (r receiver) hasReceived(id string) bool {
 	return slices.ContainsFunc(r.Received(), func(e publishertest.Event) bool {
 		return bytes.Contains(e.Body, []byte(id))
 	})
 }
 
 // awaitLeader waits until the node at url is the leader, using the same check as a load balancer.
-func (s *demoEnvironment) awaitLeader(ctx context.Context, url string) error {
+func (s *environment) awaitLeader(ctx context.Context, url string) error {
 	node := client.New(url, "")
-	return demoAwait(ctx, "the Primary did not become leader", func(ctx context.Context) bool {
+	return await(ctx, "the Primary did not become leader", func(ctx context.Context) bool {
 		leads, err := node.Leads(ctx)
 		return err == nil && leads
 	})
 }
 
-// demoAwait polls done until it returns true. After demoStepTimeout it returns an error that begins
+// await polls done until it returns true. After stepTimeout it returns an error that begins
 // with failure.
-func demoAwait(ctx context.Context, failure string, done func(context.Context) bool) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, demoStepTimeout, fmt.Errorf("%s within %v", failure, demoStepTimeout))
+func await(ctx context.Context, failure string, done func(context.Context) bool) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, stepTimeout, fmt.Errorf("%s within %v", failure, stepTimeout))
 	defer cancel()
 	for !done(ctx) {
 		if !retry.Sleep(ctx, 50*time.Millisecond) {

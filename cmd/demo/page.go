@@ -1,4 +1,4 @@
-package cli
+package demo
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 
 // createPage creates the page that shows what the destinations have received. The page starts to
 // observe the simulators, so call this before the nodes run.
-func (s *demoEnvironment) createPage() {
+func (s *environment) createPage() {
 	s.page = receiving.New(receiving.Options{
 		SCOM:  s.group,
 		LAM:   s.lam,
@@ -22,10 +22,10 @@ func (s *demoEnvironment) createPage() {
 }
 
 // pageURL returns the address of the page that shows what the destinations have received.
-func (s *demoEnvironment) pageURL() string { return "http://" + s.pageListener.Addr().String() }
+func (s *environment) pageURL() string { return "http://" + s.pageListener.Addr().String() }
 
 // servePage serves the page of the destinations until ctx is done.
-func (s *demoEnvironment) servePage(ctx context.Context) error {
+func (s *environment) servePage(ctx context.Context) error {
 	server := &http.Server{Handler: s.page, ReadTimeout: 10 * time.Second, WriteTimeout: time.Minute}
 	stop := context.AfterFunc(ctx, func() { _ = server.Close() }) // only closing the listener can fail, which is harmless
 	defer stop()

@@ -1,4 +1,4 @@
-package cli
+package demo
 
 import (
 	"crypto/tls"
@@ -14,12 +14,12 @@ import (
 
 // The tenant and the application that may send rows to the simulated Azure workspace.
 const (
-	demoTenant = "demo.contoso.com"
-	demoApp    = "6f1d2c30-0000-4000-8000-000000000001"
+	azureTenant = "demo.contoso.com"
+	azureApp    = "6f1d2c30-0000-4000-8000-000000000001"
 )
 
-// startAzureWorkspace is the demoDestination for Azure Monitor Logs.
-func (s *demoEnvironment) startAzureWorkspace(dir string, ip netip.Addr) (entry string, err error) {
+// startAzureWorkspace is the destination for Azure Monitor Logs.
+func (s *environment) startAzureWorkspace(dir string, ip netip.Addr) (entry string, err error) {
 	cert, err := publishertest.SelfSigned(publishertest.LeafOptions{
 		Hosts:    []string{ip.String()},
 		NotAfter: time.Now().AddDate(1, 0, 0),
@@ -34,17 +34,17 @@ func (s *demoEnvironment) startAzureWorkspace(dir string, ip netip.Addr) (entry 
 
 	workspace, err := publishertest.ListenAzure(netip.AddrPortFrom(ip, 0).String(), publishertest.AzureOptions{
 		TLS:      &tls.Config{Certificates: []tls.Certificate{cert.TLS}, MinVersion: tls.VersionTLS12},
-		TenantID: demoTenant,
-		ClientID: demoApp,
+		TenantID: azureTenant,
+		ClientID: azureApp,
 		Secret:   "simulated",
 	})
 	if err != nil {
 		return "", err
 	}
 
-	s.otherReceivers = append(s.otherReceivers, demoReceiver{name: "Azure", demoSimulator: workspace.Receiver})
+	s.otherReceivers = append(s.otherReceivers, receiver{name: "Azure", simulator: workspace.Receiver})
 	url := strings.TrimSuffix(workspace.URL(), "/")
 	return fmt.Sprintf(`{"Name": "workspace", "Type": "azure-logs", "Url": %q, "RuleId": "dcr-%s", "Stream": "Custom-ScomAlerts",
     "TenantId": %q, "ClientId": %q, "ClientSecret": "plain:simulated", "Authority": %[1]q, "CaFile": %[5]q}`,
-		url, strings.Repeat("0", 32), demoTenant, demoApp, ca), nil
+		url, strings.Repeat("0", 32), azureTenant, azureApp, ca), nil
 }

@@ -1,4 +1,4 @@
-package cli
+package demo
 
 import (
 	"encoding/base64"
@@ -30,12 +30,12 @@ func TestTheDemosFaults(t *testing.T) {
 		"logon": {200, 200, 401},
 		"alert": {200, 400, 200},
 	} {
-		f, err := findDemoFault(name)
-		if err != nil || !strings.Contains(" "+describeDemoFaults(), " "+name+" (") {
+		f, err := FindFault(name)
+		if err != nil || !strings.Contains(" "+DescribeFaults(), " "+name+" (") {
 			t.Errorf("%s: %v; the help must name it", name, err)
 			continue
 		}
-		s := &demoEnvironment{group: scomtest.New(scomtest.Options{}), lam: publishertest.New(publishertest.Options{})}
+		s := &environment{group: scomtest.New(scomtest.Options{}), lam: publishertest.New(publishertest.Options{})}
 		s.console = s.group.Console(scomtest.ConsoleOptions{})
 		f.inject(s)
 		got := [3]int{answers(s.lam, "POST", "/", fine), answers(s.lam, "POST", "/", refused), answers(s.console, "POST", "/OperationsManager/authenticate", logon)}
@@ -43,7 +43,7 @@ func TestTheDemosFaults(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", name, got, want)
 		}
 	}
-	if _, _, code := typed("", "demo", "--fault", "fire"); code != 2 || len(demoFaults) != 4 {
-		t.Errorf("an unknown one: exit code %d", code)
+	if _, err := FindFault("fire"); err == nil || len(faults) != 4 {
+		t.Errorf("got %v for an unknown one, and %d faults", err, len(faults))
 	}
 }
