@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
 )
@@ -105,46 +104,5 @@ func TestDestinationAddGuidesAPersonAtATerminal(t *testing.T) {
 	add("moogsoft --yes --address "+missing.URL+"/events/scom", `is in use.*moobot`)
 	if got := teams.Messages(); len(got) != 1 || !strings.Contains(fmt.Sprint(got), "Test: scomconnector on") {
 		t.Errorf("the channel has %+v, want one card that is titled as a test", got)
-	}
-}
-
-func TestAPagerThatAScriptAddsGetsTheProposedFilter(t *testing.T) {
-	rig.ParallelLong(t)
-	p := rig.NewTestbed(t, rig.TestbedOptions{})
-	p.StartWithFlow()
-	d := deskAt(t, p.Procs[0])
-	add := func(name, flags string) *rig.Pager {
-		pager := rig.NewPager(t)
-		address := regexp.MustCompile(`http://[^"]+`).FindString(pager.Entry)
-		d.types(fmt.Sprintf("destination add pagerduty --yes --name %s --address %s --set RoutingKey=file:key %s",
-			name, address, flags), 0)
-		rig.Await(t, name+" has a cursor", time.Minute, func() bool { // a new pager skips earlier alerts
-			return regexp.MustCompile(`alerts/` + name + ` +20`).MatchString(d.types("cursors show", 0))
-		})
-		return pager
-	}
-	rig.WriteSecret(t, d.Dir, "key", integrationKey)
-	proposed, unfiltered := add("proposed", ""), add("unfiltered", "--filter=")
-
-	information, inMaintenance := rig.NewAlert("Backup has begun"), rig.NewAlert("Server is being patched")
-	information.Severity = scomtest.Information
-	inMaintenance.InMaintenance = true
-	needless := map[string]string{
-		"an Information alert":         p.Group.Raise(information),
-		"an alert in maintenance mode": p.Group.Raise(inMaintenance),
-	}
-	critical := p.Group.Raise(rig.NewAlert("Disk is full"))
-	awaitIncident(t, proposed.PagerDuty, critical, "triggered")
-	for _, id := range needless {
-		awaitIncident(t, unfiltered.PagerDuty, id, "triggered")
-	}
-
-	// A later change arrives only after the pipeline has dealt with the earlier alerts.
-	p.Group.SetState(critical, scomtest.Closed, "anna")
-	awaitIncident(t, proposed.PagerDuty, critical, "resolved")
-	for what, id := range needless {
-		if len(proposed.Triggers()[strings.ToLower(id)]) > 0 {
-			t.Errorf("%s has paged", what)
-		}
 	}
 }

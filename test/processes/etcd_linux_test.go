@@ -186,9 +186,8 @@ func seriesOfAnEtcd(t *testing.T, v etcdrig.Version) {
 		return s.Values[up(e.URLs()[0])] == 1 && s.Values[up(e.URLs()[1])] == 1 && s.Values[up(e.URLs()[2])] == 1
 	})
 	s := node.Scrape()
-	checkSeries(s, t, fromTheStartOfAPair())
-	checkSeries(s, t, map[string]rig.Labels{"etcd_endpoint_up": {"endpoint": e.URLs()}, "etcd_database_bytes": {"endpoint": e.URLs()}})
-	checkSeriesAreKnown(s, t)
+	s.Check(t, fromTheStartOfAPair())
+	s.Check(t, map[string]rig.Labels{"etcd_endpoint_up": {"endpoint": e.URLs()}, "etcd_database_bytes": {"endpoint": e.URLs()}})
 	if left := s.Values["lease_left_seconds"]; left <= 0 || left > 3 {
 		t.Errorf("the leader's lease has %v s left of 3", left)
 	}

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording/wordingtest"
@@ -160,32 +159,6 @@ func TestJoinFilesFromBeforeTheFirstDestinationStayValid(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitIncident(t, pager.PagerDuty, s.Group.Raise(rig.NewAlert("delivered by the Secondary")), "triggered")
-}
-
-func TestOnlyANewClusterMayHaveNoDestination(t *testing.T) {
-	s, _, add := newPagerSite(t)
-	node, _ := s.startWithoutDestination("a")
-	run := func(code int, line, want string) { s.run(code, "", strings.Fields(line+" --node a/node.json"), want) }
-	run(0, "check", "destination add")
-	run(0, "doctor", "destination add")
-	run(1, "send --open --yes", "destination add")
-	run(1, "simulate --noise", "destination add")
-	run(2, "cursors rewind --to 1h", "no pipeline yet")
-	run(0, "config show --out none.json", "")
-	s.EditFile(s.Path("none.json"), `"ScomServers"`, `"MoogServers": [], "ScomServers"`)
-	run(0, "config apply none.json --yes", "Version 2 is in use")
-	if said := string(s.run(0, integrationKey, append(add, "a/node.json"))); strings.Contains(said, "rollback") {
-		t.Errorf("it offers a rollback that would be refused:\n%s", said)
-	}
-	const refusal = "the last destination cannot be removed"
-	for _, line := range []string{"config rollback --yes", "config apply none.json --yes --force", "config diff none.json", "check --config none.json"} {
-		run(1, line, refusal)
-	}
-	api := client.New(node.URL, strings.TrimSpace(string(s.ReadFile(s.Path("a", "operator-token")))))
-	api.HTTP = node.Client(time.Minute)
-	if _, err := api.ApplySettings(t.Context(), s.ReadFile(s.Path("none.json")), 3, 0); err == nil || !strings.Contains(err.Error(), refusal) {
-		t.Errorf("the API answers %v, want: %s", err, refusal)
-	}
 }
 
 // These are the steps of "Install again without a backup" in docs/lost-disk.md.

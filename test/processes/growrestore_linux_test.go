@@ -63,8 +63,13 @@ func TestOneCommandGrowsToThreeAndAnOldBackupMakesNoFailedLogon(t *testing.T) {
 	g.RunCommand("backup", backup.Path, "--node", filepath.Join(g.byHost[backup.Host].Dir, "node.json"), "--passphrase-file", backup.Path+".passphrase")
 	user := scomtest.DefaultAccount.User
 	g.Group.SetPassword(user, "the new password")
-	_, err := setPassword(t, first, "the new password")
+	bin, err := rig.Program()
 	g.must(err)
+	set := exec.Command(bin, "secret", "set", "ScomServers[0].Password", "--yes", "--url", first.LocalURL())
+	set.Stdin = strings.NewReader("the new password\n")
+	if out, err := set.CombinedOutput(); err != nil {
+		t.Fatalf("secret set: %v\n%s", err, out)
+	}
 	g.AwaitDeliveriesBy(first)
 	refused := g.Group.BadLogons(user)
 	g.lose(backup.Host)

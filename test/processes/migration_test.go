@@ -70,9 +70,10 @@ func TestTheMigrationPageIsFollowed(t *testing.T) {
 	// tried follows the page up to the proof, while the old connector has the port.
 	tried := func(t *testing.T, mapping publishertest.Mapping) (s *oldSite, ids []string, stopOld func()) {
 		rig.Parallel(t)
-		s = newOldSite(t, rig.TestbedOptions{}, mapping)
+		s = newOldSite(t, mapping)
+		old := rig.OldConnector{Group: s.Group, Moogsoft: s.moogsoft, URL: s.oldURL}
 		for _, name := range []string{"disk full", "service down", "slow query"} {
-			ids = append(ids, s.sentByOld(scomtest.Alert{Name: name, Severity: scomtest.Warning}))
+			ids = append(ids, old.Send(scomtest.Alert{Name: name, Severity: scomtest.Warning}))
 		}
 		stopOld = s.oldConnector()
 		file := s.install(steps.install)

@@ -2,9 +2,6 @@ package processes
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -75,54 +72,6 @@ func TestAnAlertPagesOnceIfTheLeaderIsKilledJustBeforeItsMuteEnds(t *testing.T) 
 			t.Errorf("the closed alert paged at %v, and the chat has %+v; want only the open alert, once", triggers[gone], chat.Messages())
 		}
 	})
-}
-
-func TestAPatchNightTakesOneCommandToBeginAndOneToEndWithTheMuteToken(t *testing.T) {
-	t.Parallel()
-	pager := rig.NewPager(t)
-	s := &pagedSite{pager: pager, Testbed: rig.NewTestbed(t, rig.TestbedOptions{
-		Nodes:           1,
-		NodeSettings:    rig.DefaultTiming + `"Auth": {"OperatorTokenFile": "operator-token", "MuteTokenFile": "mute-token"},`,
-		ClusterSettings: rig.FastSettings + `"Destinations": [` + pager.Entry + `],`,
-	})}
-	node := s.Procs[0]
-	rig.WriteSecret(t, node.Dir, "operator-token", "token-of-the-operators")
-	rig.WriteSecret(t, node.Dir, "mute-token", "token-of-the-patch-team")
-
-	var computers []string
-	table := "\ufeffOwner;Server\r\nann;wbe01\r\n"
-	for i := range 119 {
-		computers = append(computers, fmt.Sprintf("web%02d.contoso.com", i))
-		table += fmt.Sprintf("ann;WEB%02d\r\n", i)
-	}
-	s.Group.SetComputers(computers...)
-	file := filepath.Join(t.TempDir(), "servers.csv")
-	if err := os.WriteFile(file, []byte(table), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	s.begin()
-
-	asPatchTeam := []string{"--yes", "--url", node.URL, "--token-file", filepath.Join(node.Dir, "mute-token")}
-	out := s.RunCommand(append([]string{"mute", "--host", "@" + file, "--for", "4h"}, asPatchTeam...)...)
-	end := regexp.MustCompile(`mute remove \w+`).FindString(out)
-	if end == "" || !strings.Contains(out, "1 of the 120 hosts: wbe01.") {
-		t.Fatalf("got %s\nwant the mistyped host, and the command that ends the mute", out)
-	}
-
-	held := s.raiseOnWeb01("fails after its reboot")
-	elsewhere := rig.NewAlert("is not being patched")
-	elsewhere.PrincipalName = "sql07.contoso.com"
-	s.awaitPage(s.Group.Raise(elsewhere))
-	if pages := pager.Triggers()[held]; len(pages) > 0 {
-		t.Errorf("a listed server paged at %v", pages)
-	}
-	code, out := rig.RunProgram(t, nil, append([]string{"mute", "--all", "--for", "4h"}, asPatchTeam...)...)
-	if code == 0 || !strings.Contains(out, "can only mute servers by name") {
-		t.Errorf("a mute of everything: got %d and %s", code, out)
-	}
-
-	s.RunCommand(append(strings.Fields(end), asPatchTeam...)...)
-	s.awaitPage(held)
 }
 
 var muteWeb01 = []string{"mute", "--host", "web01", "--yes"}

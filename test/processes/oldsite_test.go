@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/freeport"
 	"scomconnector/test/rig"
@@ -24,26 +23,14 @@ type oldSite struct {
 	oldURL   string // where the old connector takes close requests
 }
 
-func newOldSite(t *testing.T, o rig.TestbedOptions, mapping publishertest.Mapping) *oldSite {
-	s := &oldSite{Testbed: rig.NewTestbed(t, o), t: t, oldURL: "http://" + freeport.Reserve(t)}
+func newOldSite(t *testing.T, mapping publishertest.Mapping) *oldSite {
+	s := &oldSite{Testbed: rig.NewTestbed(t, rig.TestbedOptions{}), t: t, oldURL: "http://" + freeport.Reserve(t)}
 	s.moogsoft = publishertest.NewMoogsoft(s.Receiver, mapping)
 	graze := httptest.NewServer(s.moogsoft)
 	t.Cleanup(graze.Close)
 	s.graze = graze.URL
 	s.WriteFile(s.Path("graze-password"), "\ufeff"+publishertest.GrazePassword+"\r\n")
 	return s
-}
-
-// sentByOld raises an alert in SCOM, and stores it in Moogsoft with another signature and other fields than ours.
-func (s *oldSite) sentByOld(a scomtest.Alert) (id string) {
-	a.PrincipalName, a.Category = "sql07.contoso.com", "Alert"
-	id = s.Group.Raise(a)
-	s.moogsoft.Store(publishertest.Fields{
-		"signature": "sql07.contoso.com::" + id, "external_id": id, "source": "sql07.contoso.com", "agent": "SCOM", "manager": "SCOM", "severity": 2,
-		"class": "Alert", "type": a.Name, "description": a.Name,
-		"custom_info": map[string]any{"MoogConnector": map[string]any{"ConnectorAddress": s.oldURL}, "overflow": map[string]any{"auth_token": "lam-t0ken-7731"}},
-	})
-	return id
 }
 
 // run runs a command of the program on the first node, and checks its exit code and what it prints.

@@ -8,6 +8,7 @@ import (
 
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/poller/scom/sdk/sdktest"
+	"scomconnector/publisher/publishertest"
 )
 
 // NewAlert returns a minimal alert with the given name.
@@ -120,4 +121,27 @@ func AddEvents(service *sdktest.Service, n int, ago time.Duration) []string {
 		}))
 	}
 	return ids
+}
+
+// OldLAMToken is the LAM's token, which the old connector has left in Moogsoft's alerts.
+const OldLAMToken = "lam-t0ken-7731"
+
+// OldConnector stands for Moogsoft's own connector, which a site has used so far.
+type OldConnector struct {
+	Group    *scomtest.Group
+	Moogsoft *publishertest.Moogsoft
+	URL      string // where it takes close requests
+}
+
+// Send raises an alert in SCOM, and stores it in Moogsoft with another signature and other fields
+// than ours.
+func (o OldConnector) Send(a scomtest.Alert) (id string) {
+	a.PrincipalName, a.Category = "sql07.contoso.com", "Alert"
+	id = o.Group.Raise(a)
+	o.Moogsoft.Store(publishertest.Fields{
+		"signature": "sql07.contoso.com::" + id, "external_id": id, "source": "sql07.contoso.com", "agent": "SCOM", "manager": "SCOM", "severity": 2,
+		"class": "Alert", "type": a.Name, "description": a.Name,
+		"custom_info": map[string]any{"MoogConnector": map[string]any{"ConnectorAddress": o.URL}, "overflow": map[string]any{"auth_token": OldLAMToken}},
+	})
+	return id
 }

@@ -2,8 +2,10 @@ package rig
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -105,7 +107,11 @@ func (pr *Process) Scrape() Scrape {
 	if err != nil || code != 200 {
 		t.Fatalf("GET /metrics: %d, %v", code, err)
 	}
+	return ParseScrape(text)
+}
 
+// ParseScrape parses a response of /metrics.
+func ParseScrape(text string) Scrape {
 	scrape := Scrape{Labels: map[string][]map[string]string{}, Values: map[string]float64{}, Text: text}
 	histograms := map[string]bool{}
 	for _, m := range histogramTypePattern.FindAllStringSubmatch(text, -1) {
@@ -135,6 +141,40 @@ func (pr *Process) Scrape() Scrape {
 		scrape.Values[name+match[3]] = v
 	}
 	return scrape
+}
+
+// Check compares the series with the promised ones: names, labels, and all values of a closed set.
+// It also fails for a series that no list names, and for a label that grows with the data.
+func (s Scrape) Check(t *testing.T, want map[string]Labels) {
+	t.Helper()
+	for name, labels := range want {
+		if len(s.Labels[name]) == 0 {
+			t.Errorf("no series scomconnector_%s", name)
+		}
+		seen := Labels{}
+		for _, set := range s.Labels[name] {
+			if got, need := slices.Sorted(maps.Keys(set)), slices.Sorted(maps.Keys(labels)); !slices.Equal(got, need) {
+				t.Errorf("scomconnector_%s has the labels %v, want %v", name, got, need)
+			}
+			for label, value := range set {
+				seen[label] = append(seen[label], value)
+			}
+		}
+		for label, values := range labels {
+			got := slices.Compact(slices.Sorted(slices.Values(seen[label])))
+			if values != nil && !slices.Equal(got, slices.Sorted(slices.Values(values))) {
+				t.Errorf("scomconnector_%s has %s %v, want %v", name, label, got, values)
+			}
+		}
+	}
+	for name, series := range s.Labels {
+		if InitialSeries[name] == nil && ConfiguredSeries[name] == nil && OptionalSeries[name] == nil {
+			t.Errorf("scomconnector_%s is on no list of promised series", name)
+		}
+		if len(series) > 40 {
+			t.Errorf("scomconnector_%s has %d series: is a label open?", name, len(series))
+		}
+	}
 }
 
 // RulesFile is the path of the alerting rules for Prometheus.

@@ -3,6 +3,7 @@ package simulated
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -34,9 +35,11 @@ func aloneAtTerminal(t *testing.T, s site, f func(w *world)) {
 		defer w.close()
 		w.consoleURL = "http://127.0.1.%d:80/OperationsManager"
 		w.lamAddress = `"MoogUrl": "http://127.0.2.%d:80/events/scom"`
-		w.serveAt("127.0.1.1:80", w.consoles[0])
-		if len(w.lams) > 0 {
-			w.serveAt("127.0.2.1:80", w.lams[0])
+		for i, console := range w.consoles {
+			w.serveAt(fmt.Sprintf("127.0.1.%d:80", i+1), console)
+		}
+		for i, lam := range w.lams {
+			w.serveAt(fmt.Sprintf("127.0.2.%d:80", i+1), lam)
 		}
 		for _, id := range w.members {
 			rig.WriteSecret(t, w.folder(id), "node.json", strings.Replace(w.nodeText(id), `"unused"`, `"data"`, 1))

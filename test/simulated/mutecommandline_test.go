@@ -1,12 +1,15 @@
 package simulated
 
 import (
+	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 func TestMutingAServerFromTheCommandLine(t *testing.T) {
@@ -47,5 +50,31 @@ func TestMutingAServerFromTheCommandLine(t *testing.T) {
 		list := decoded[v1.MuteList](v.world, says("", "mute list --json", 0, `"atEnd": "monitors"`))
 		says("", "mute list", 0, `alerts of "C:" on mute03`, "AT END monitors:")
 		says("y\n", "mute remove "+list.Mutes[0].ID, 0, "failed during the mute pages at its next failure", "More reminders follow")
+	})
+}
+
+func TestAPatchNightTakesOneCommandToBeginAndOneToEndWithTheMuteToken(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	atTerminal(t, site{node: `"Auth": {"OperatorTokenFile": "operator-token", "MuteTokenFile": "mute-token"},`}, func(w *world) {
+		w.writeFile("operator-token", "token-of-the-operators")
+		asPatchTeam := " --yes --url http://127.0.0.1:8085 --token-file " + w.writeFile("mute-token", "token-of-the-patch-team")
+		var computers []string
+		table := "\ufeffOwner;Server\r\nann;wbe01\r\n"
+		for i := range 119 {
+			computers = append(computers, fmt.Sprintf("web%02d.contoso.com", i))
+			table += fmt.Sprintf("ann;WEB%02d\r\n", i)
+		}
+		w.group.SetComputers(computers...)
+		w.keygen("primary")
+		w.startNodes()
+		pager := w.addPagerDuty("127.0.4.1", "")
+
+		out := w.runs("mute --for 4h --host @"+w.writeFile("servers.csv", table)+asPatchTeam, 0, "1 of the 120 hosts: wbe01.")
+		held := w.group.Raise(scomtest.Alert{Name: "fails after its reboot", Severity: scomtest.Error, PrincipalName: "web01.contoso.com"})
+		w.expectIncidents(pager, w.group.Raise(diskFull), "triggered")
+		w.expectIncidents(pager, held)
+		w.runs("mute --all --for 4h"+asPatchTeam, 1, "can only mute servers by name")
+		w.runs(regexp.MustCompile(`mute remove \w+`).FindString(out)+asPatchTeam, 0)
+		w.expectIncidents(pager, held, "triggered")
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
@@ -133,5 +134,19 @@ func TestANewPasswordAlsoGoesIntoTheProxiesOfItsAccount(t *testing.T) {
 			return strings.Contains(warnings, "ScomServers[0].Password and Destinations[3].ProxyUrl have different passwords") &&
 				!strings.Contains(warnings, "ScomServers[0].Password and Destinations[0]")
 		})
+	})
+}
+
+// Without a password history, the outdated password locks the account. SCOM then rejects the right one too.
+func TestTheAdviceForALockedAccountSaysToUnlockIt(t *testing.T) {
+	atTerminal(t, site{settings: quick, scom: scomtest.Options{LockAfter: 1, NoPasswordHistory: true}}, func(w *world) {
+		w.keygen("primary")
+		w.startNodes()
+		w.changePassword("changed")
+		w.awaitLevel(v1.Stopped)
+		if !w.group.Locked(scomtest.DefaultAccount.User) {
+			w.t.Fatal("the account is not locked")
+		}
+		w.runsWith("changed\n", "secret set ScomServers[0].Password --yes", 0, "have to be unlocked; then run scomconnector try scom --unlocked")
 	})
 }

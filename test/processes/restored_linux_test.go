@@ -1,0 +1,29 @@
+package processes
+
+import (
+	"testing"
+	"time"
+
+	"scomconnector/test/rig"
+)
+
+func TestANodeFromABackupAsksAboutSkippedAlerts(t *testing.T) {
+	rig.ParallelLong(t)
+	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: rig.FastSettings + `"FirstStart": "now",`})
+	d := deskAt(t, p.Procs[0])
+	d.Start()
+	d.awaitReport("")
+	rig.RaiseTypical(p.Group, 5)
+	p.AwaitAllDelivered(time.Minute)
+	p.WriteFile(p.Path("passphrase"), "correct horse battery")
+	d.types("backup "+p.Path("n1.backup")+" --passphrase-file "+p.Path("passphrase"), 0)
+	d.Kill()
+
+	d.Dir = p.Path("rebuilt")
+	p.RunCommand("join", p.Path("n1.backup"), "--dir", d.Dir, "--force", "--passphrase-file", p.Path("passphrase"))
+	d = deskAt(t, d.Process)
+	d.Start()
+	d.awaitReport("5 open alerts")
+	d.types("reconcile confirm --yes", 0, "Accepted: 5 open alerts")
+	d.awaitReport("")
+}
