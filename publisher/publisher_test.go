@@ -53,6 +53,14 @@ func lam(t testing.TB, o publishertest.Options) *publishertest.Receiver {
 	return l
 }
 
+// faultyLAM starts a LAM with these faults, and a destination that posts to it.
+func faultyLAM(t *testing.T, faults publishertest.Faults) (*publishertest.Receiver, *publisher.Destination) {
+	t.Helper()
+	l := lam(t, publishertest.Options{})
+	l.SetFaults(faults)
+	return l, destination(t, to(l))
+}
+
 // destination starts a destination of cfg.
 func destination(t testing.TB, cfg publisher.Config) *publisher.Destination {
 	t.Helper()
@@ -249,9 +257,7 @@ func TestNewRefusesSettingsThatCannotWork(t *testing.T) {
 }
 
 func TestPublishStopsWithItsContext(t *testing.T) {
-	l := lam(t, publishertest.Options{})
-	l.SetFaults(publishertest.Faults{Hang: true})
-	d := destination(t, to(l))
+	l, d := faultyLAM(t, publishertest.Faults{Hang: true})
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan alert.Delivery)
 	go func() { done <- d.Publish(ctx, events(3), noOptions) }()

@@ -124,9 +124,7 @@ func TestRetryAfterIsHandedOn(t *testing.T) {
 		{time.Now().UTC().Add(90 * time.Second).Format(http.TimeFormat), 80 * time.Second, 91 * time.Second},
 		{time.Now().UTC().Add(-time.Hour).Format(http.TimeFormat), 0, 0},
 	} {
-		l := lam(t, publishertest.Options{})
-		l.SetFaults(publishertest.Faults{Status: 503, RetryAfter: c.header})
-		d := destination(t, to(l))
+		l, d := faultyLAM(t, publishertest.Faults{Status: 503, RetryAfter: c.header})
 		got := d.Publish(t.Context(), events(1), noOptions)
 		check(t, got, 0, 0, 1)
 		if got.Err.RetryAfter < c.min || got.Err.RetryAfter > c.max {
@@ -138,9 +136,7 @@ func TestRetryAfterIsHandedOn(t *testing.T) {
 }
 
 func TestTooLargeIsHalvedAndRemembered(t *testing.T) {
-	l := lam(t, publishertest.Options{})
-	l.SetFaults(publishertest.Faults{MaxBodyBytes: 300 << 10})
-	d := destination(t, to(l))
+	l, d := faultyLAM(t, publishertest.Faults{MaxBodyBytes: 300 << 10})
 	batch := make([]alert.Event, 100)
 	for i := range batch {
 		batch[i] = event(i, 9000)
@@ -186,9 +182,7 @@ func TestGuiltyEventsAreSetAsideAndTheOthersPass(t *testing.T) {
 		return bad
 	}
 	for _, bad := range [][]int{{0}, {n - 1}, {31}, {0, 1, 2}, {5, 6, 40}, {61, 62, 63}, every(2), every(5)} {
-		l := lam(t, publishertest.Options{})
-		l.SetFaults(refuse(bad...))
-		d := destination(t, to(l))
+		l, d := faultyLAM(t, refuse(bad...))
 		got := d.Publish(t.Context(), events(n), noOptions)
 		check(t, got, n-len(bad), len(bad), 0)
 		var guilty []int
@@ -209,9 +203,7 @@ func TestGuiltyEventsAreSetAsideAndTheOthersPass(t *testing.T) {
 
 // The newest event is the proof that the LAM takes others; all else arrives in order.
 func TestOrderIsKeptAroundAGuiltyEvent(t *testing.T) {
-	l := lam(t, publishertest.Options{})
-	l.SetFaults(refuse(17))
-	d := destination(t, to(l))
+	l, d := faultyLAM(t, refuse(17))
 	check(t, d.Publish(t.Context(), events(50), noOptions), 49, 1, 0)
 	want := append([]int{49}, slices.Delete(upTo(49), 17, 18)...)
 	if got := order(l); !slices.Equal(got, want) {
@@ -220,9 +212,7 @@ func TestOrderIsKeptAroundAGuiltyEvent(t *testing.T) {
 }
 
 func TestProofIsAnotherEventAcceptedByTheSameLAM(t *testing.T) {
-	l := lam(t, publishertest.Options{})
-	l.SetFaults(refuse(0))
-	d := destination(t, to(l))
+	l, d := faultyLAM(t, refuse(0))
 	got := d.Publish(t.Context(), events(1), noOptions)
 	check(t, got, 0, 0, 1)
 	if got.Err.Status != 400 {
@@ -250,9 +240,7 @@ func TestProofIsAnotherEventAcceptedByTheSameLAM(t *testing.T) {
 // TestALAMThatRefusesEverythingIsNotBelieved: few requests, nobody is blamed, all is held.
 func TestALAMThatRefusesEverythingIsNotBelieved(t *testing.T) {
 	for _, status := range []int{400, 401, 403, 404, 413, 500, 502, 503} {
-		l := lam(t, publishertest.Options{})
-		l.SetFaults(publishertest.Faults{Status: status})
-		d := destination(t, to(l))
+		l, d := faultyLAM(t, publishertest.Faults{Status: status})
 		got := d.Publish(t.Context(), events(500), withTest)
 		check(t, got, 0, 0, 500)
 		most := 3
@@ -286,9 +274,7 @@ func TestARowOfBrokenEventsDoesNotHideWhatIsBehindIt(t *testing.T) {
 
 // TestTheNewestEventIsNotTriedBeforeAnEarlierOneOfItsAlert: order is owed to each alert.
 func TestTheNewestEventIsNotTriedBeforeAnEarlierOneOfItsAlert(t *testing.T) {
-	l := lam(t, publishertest.Options{})
-	l.SetFaults(refuse(upTo(40)...))
-	d := destination(t, to(l))
+	l, d := faultyLAM(t, refuse(upTo(40)...))
 	batch := events(100)
 	later := event(98, 300)
 	later.LastModified += 1000
@@ -301,9 +287,7 @@ func TestTheNewestEventIsNotTriedBeforeAnEarlierOneOfItsAlert(t *testing.T) {
 
 // TestEventsThatAreAllBrokenAreRefusedAtOnce: the caller gets on even if all it has is broken.
 func TestEventsThatAreAllBrokenAreRefusedAtOnce(t *testing.T) {
-	l := lam(t, publishertest.Options{})
-	l.SetFaults(refuse(upTo(200)...))
-	d := destination(t, to(l))
+	l, d := faultyLAM(t, refuse(upTo(200)...))
 	got := d.Publish(t.Context(), events(200), withTest)
 	check(t, got, 0, 200, 0)
 	if n := l.Counts().Requests; n > 25 {

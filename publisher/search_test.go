@@ -147,9 +147,7 @@ func TestWhoRefusesAnEvent(t *testing.T) {
 // A web firewall that lets only small requests pass, and does not say that it is the size.
 func TestASizeThatIsRefusedWithoutBeingNamedIsFound(t *testing.T) {
 	for _, f := range []publishertest.Faults{{ResetOverBytes: 200 << 10}, {MaxBodyBytes: 8 << 10, TooLargeStatus: http.StatusForbidden}} {
-		l := lam(t, publishertest.Options{})
-		l.SetFaults(f)
-		d := destination(t, to(l))
+		l, d := faultyLAM(t, f)
 		batch := make([]alert.Event, 600)
 		for i := range batch {
 			batch[i] = event(i, 741)

@@ -10,14 +10,12 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
-	"scomconnector/publisher/publishertest"
 )
 
 func TestANodeThatRestartsWithoutALeaderKnowsThatTheAlarmsAreMuted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		wire, lam, dir := newPipes(), publishertest.New(publishertest.Options{}), t.TempDir()
-		lam.Serve(wire)
-		defer lam.Close()
+		wire, lam := serveLAM(t)
+		dir := t.TempDir()
 		live := func(f *fakeCluster, lasts time.Duration) {
 			n := nodeOf(f, wire.dial)
 			n.opts.Node.DataDir = dir

@@ -9,7 +9,6 @@ import (
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/scom/scomtest"
 )
 
 // What the desk says that a rewind will send again is what the LAM gets again.
@@ -18,13 +17,11 @@ func TestARewindSendsAgainWhatWasSaid(t *testing.T) {
 		s := newRewindSite(t)
 		defer s.end()
 		d := s.cursors()
-		s.group.RaiseAll(make([]scomtest.Alert, 20))
-		s.await(t, "the first 20", func() bool { return s.lam.Counts().Events == 20 })
+		s.deliver(t, 20)
 		s.pass(10 * time.Minute)
 		to := time.Now()
 		s.pass(time.Second)
-		s.group.RaiseAll(make([]scomtest.Alert, 30))
-		s.await(t, "50", func() bool { return s.lam.Counts().Events == 50 })
+		s.deliver(t, 30)
 		s.pass(2 * time.Minute)
 
 		shown := d.List(to)
@@ -51,8 +48,7 @@ func TestACursorIsPutNowhereElse(t *testing.T) {
 		s := newRewindSite(t)
 		defer s.end()
 		d := s.cursors()
-		s.group.RaiseAll(make([]scomtest.Alert, 3))
-		s.await(t, "the first 3", func() bool { return s.lam.Counts().Events == 3 })
+		s.deliver(t, 3)
 		s.await(t, "the first read's end", func() bool { p, _ := s.n.state.Pipeline("alerts/default"); return p.Started })
 		earliest := d.List(time.Time{})[0].Earliest
 		for _, c := range []struct {

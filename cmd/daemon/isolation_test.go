@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"context"
 	"io"
 	"net/http"
 	"strings"
@@ -51,8 +50,7 @@ func TestOneUnreadableSecretStopsNoOtherDestination(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newRewindSiteWith(t, hook)
 		defer s.end()
-		s.group.RaiseAll(make([]scomtest.Alert, 20))
-		s.await(t, "the first 20", func() bool { return s.lam.Counts().Events == 20 })
+		s.deliver(t, 20)
 		s.pass(time.Minute)
 		v := s.n.status().Verdict
 		wantText(t, "the first line", v.Text, "hook", "SC_TEST_HOOK_KEY is not set")
@@ -75,8 +73,7 @@ func TestAnUnreadableSecretOfASpareStopsNothing(t *testing.T) {
 		spare := `{"MoogUrl": "http://hook:80/events", "Username": "u", "Password": "env:SC_TEST_LAM_PASSWORD"}`
 		s := newRewindSiteWith(t, `"MoogServers": [`+spare+`, {"MoogUrl": "http://lam:80/events"}],`)
 		defer s.end()
-		s.group.RaiseAll(make([]scomtest.Alert, 20))
-		s.await(t, "the first 20", func() bool { return s.lam.Counts().Events == 20 })
+		s.deliver(t, 20)
 		v := s.n.status().Verdict
 		wantText(t, "the first line", v.Text, "SC_TEST_LAM_PASSWORD is not set")
 		if v.Level != v1.Degraded {
@@ -96,8 +93,7 @@ func TestAnUnreadableSecretOfAConsoleStopsNothing(t *testing.T) {
 			{"ScomAddressHost": "other", "Url": "http://other:80/OperationsManager", "Domain": "CONTOSO", "UserId": "u2", "Password": "env:SC_TEST_SCOM_PASSWORD"},
 			{"ScomAddressHost": "scom", "Url": "http://scom:80/OperationsManager", "Domain": "CONTOSO", "UserId": "svc-moogsoft", "Password": "plain:p"}],`)
 		defer s.end()
-		s.group.RaiseAll(make([]scomtest.Alert, 20))
-		s.await(t, "the first 20", func() bool { return s.lam.Counts().Events == 20 })
+		s.deliver(t, 20)
 		v := s.n.status().Verdict
 		wantText(t, "the first line", v.Text, "SC_TEST_SCOM_PASSWORD is not set")
 		if v.Level != v1.Degraded {
@@ -127,9 +123,7 @@ func TestADestinationThatHangsDelaysNoAlarmElsewhere(t *testing.T) {
 		f.apply(state.SetConfig{Text: []byte(text), At: time.Now()})
 		f.mu.Unlock()
 		f.lead("", "")
-		ctx, cancel := context.WithCancel(context.Background())
-		done := make(chan struct{})
-		go func() { defer close(done); nodeOf(f, wire.Dialer("secondary")).alarms.Run(ctx) }()
+		defer runAlarms(nodeOf(f, wire.Dialer("secondary")))()
 		pass(defaultPatience + 5*time.Second)
 		if got, _ := alarmsAt(works); len(got) != 1 {
 			t.Errorf("it was told %d times, want once", len(got))
@@ -139,8 +133,6 @@ func TestADestinationThatHangsDelaysNoAlarmElsewhere(t *testing.T) {
 		if got, _ := alarmsAt(hangs); len(got) != 1 { // although a spare's password cannot be read
 			t.Errorf("the other one was told %d times later, want once", len(got))
 		}
-		cancel()
-		<-done
 	})
 }
 
@@ -215,8 +207,7 @@ func TestGroupsThatSCOMDoesNotKnowStopOneDestination(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newRewindSiteOf(t, scomtest.Options{Version: "2019UR1"}, strings.Replace(hook, `"Body"`, `"Groups": ["SQL"], "Body"`, 1))
 		defer s.end()
-		s.group.RaiseAll(make([]scomtest.Alert, 20))
-		s.await(t, "the first 20", func() bool { return s.lam.Counts().Events == 20 })
+		s.deliver(t, 20)
 		s.pass(10 * time.Minute)
 		v := s.n.status().Verdict
 		wantText(t, "the first line", v.Sentence(), "hook", alert.CauseGroupsUnsupported.Remedy())

@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -65,22 +66,37 @@ func alarmsAt(l *publishertest.Receiver) (severities []int, ids []string) {
 	return severities, ids
 }
 
+// serveLAM starts a LAM that ends with the test.
+func serveLAM(t *testing.T) (*pipes, *publishertest.Receiver) {
+	wire, lam := newPipes(), publishertest.New(publishertest.Options{})
+	lam.Serve(wire)
+	t.Cleanup(lam.Close)
+	return wire, lam
+}
+
+// runAlarms runs the node's alarms in the background. stop returns once they have ended.
+func runAlarms(n *node) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { n.alarms.Run(ctx) })
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
 // A node that was restarted while its alarm was out clears it when there is a leader, under the name that it was told by, though the
 // connector was renamed meanwhile; and a LAM that is away gets it once it is back.
 func TestTheNoLeaderAlarmOutlivesTheProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		wire, lam, dir := newPipes(), publishertest.New(publishertest.Options{}), t.TempDir()
-		lam.Serve(wire)
-		defer lam.Close()
+		wire, lam := serveLAM(t)
+		dir := t.TempDir()
 		f := newFakeCluster(t, 3, "secondary", "primary").seeded("")
 		f.lead("", "")
 		life := func() (end func()) {
 			n := nodeOf(f, wire.dial)
 			n.opts.Node.DataDir = dir
-			ctx, cancel := context.WithCancel(context.Background())
-			done := make(chan struct{})
-			go func() { defer close(done); n.alarms.Run(ctx) }()
-			return func() { cancel(); <-done }
+			return runAlarms(n)
 		}
 		want := func(what string, severities ...int) {
 			t.Helper()
@@ -125,9 +141,8 @@ func TestTheNoLeaderAlarmOutlivesTheProcess(t *testing.T) {
 func TestARestartedNodeSendsTheNoLeaderAlarmWithTheLastSettings(t *testing.T) {
 	for _, snapshot := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			wire, lam, dir := newPipes(), publishertest.New(publishertest.Options{}), t.TempDir()
-			lam.Serve(wire)
-			defer lam.Close()
+			wire, lam := serveLAM(t)
+			dir := t.TempDir()
 			live := func(f *fakeCluster, d time.Duration) *node {
 				n := nodeOf(f, wire.dial)
 				n.opts.Node.DataDir = dir
@@ -217,22 +232,16 @@ func TestTheNoLeaderAlarmWaitsForOutageAlertAfterAndAtLeastAMinute(t *testing.T)
 		`"AmountOfTimeouts": 1,`:    defaultPatience,
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			wire, lam := newPipes(), publishertest.New(publishertest.Options{})
-			lam.Serve(wire)
-			defer lam.Close()
+			wire, lam := serveLAM(t)
 			f := newFakeCluster(t, 3, "secondary", "primary").seeded(more)
 			f.lead("", "")
-			ctx, cancel := context.WithCancel(t.Context())
-			done := make(chan struct{})
-			go func() { defer close(done); nodeOf(f, wire.dial).alarms.Run(ctx) }()
+			defer runAlarms(nodeOf(f, wire.dial))()
 			pass(want - time.Second)
 			before, _ := alarmsAt(lam)
 			pass(3 * time.Second)
 			if after, _ := alarmsAt(lam); len(before) > 0 || !slices.Equal(after, []int{5}) {
 				t.Errorf("with %q: got %v before %v and %v after it, want one alarm after it", more, before, want, after)
 			}
-			cancel()
-			<-done
 		})
 	}
 }
@@ -240,14 +249,10 @@ func TestTheNoLeaderAlarmWaitsForOutageAlertAfterAndAtLeastAMinute(t *testing.T)
 // A node that stops, or a leader that is lost for less than OutageAlertAfter, is no alarm.
 func TestAShortLackOfALeaderIsNotTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		wire, lam := newPipes(), publishertest.New(publishertest.Options{})
-		lam.Serve(wire)
-		defer lam.Close()
+		wire, lam := serveLAM(t)
 		f := newFakeCluster(t, 3, "secondary", "primary").seeded("")
 		n := nodeOf(f, wire.dial)
-		ctx, cancel := context.WithCancel(context.Background())
-		done := make(chan struct{})
-		go func() { defer close(done); n.alarms.Run(ctx) }()
+		defer runAlarms(n)()
 		for range 5 {
 			f.lead("", "")
 			pass(defaultPatience - 10*time.Second)
@@ -260,8 +265,6 @@ func TestAShortLackOfALeaderIsNotTold(t *testing.T) {
 		if got, _ := alarmsAt(lam); len(got) > 0 {
 			t.Errorf("the LAM has got %v", got)
 		}
-		cancel()
-		<-done
 	})
 }
 

@@ -1,12 +1,10 @@
 package daemon
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"net"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,6 +18,7 @@ import (
 	"scomconnector/cmd/daemon/operator"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/logbuf"
 	"scomconnector/test/pipenet"
 )
 
@@ -29,12 +28,10 @@ func TestARewindIsNotOvertakenByTheBatchInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newRewindSite(t)
 		defer s.end()
-		s.group.RaiseAll(make([]scomtest.Alert, 20))
-		s.await(t, "the first 20", func() bool { return s.lam.Counts().Events == 20 })
+		s.deliver(t, 20)
 		to := time.Now()
 		s.pass(2 * time.Minute)
-		s.group.RaiseAll(make([]scomtest.Alert, 30))
-		s.await(t, "50", func() bool { return s.lam.Counts().Events == 50 })
+		s.deliver(t, 30)
 		s.await(t, "the cursor behind them", func() bool { p, _ := s.n.state.Pipeline("alerts/default"); return p.Cursor.Time().After(to) })
 		s.lam.SetFaults(publishertest.Faults{Delay: 4 * time.Second})
 		s.group.RaiseAll(make([]scomtest.Alert, 1))
@@ -65,8 +62,7 @@ func TestARewindWhileTheLAMIsAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newRewindSite(t)
 		defer s.end()
-		s.group.RaiseAll(make([]scomtest.Alert, 20))
-		s.await(t, "the first 20", func() bool { return s.lam.Counts().Events == 20 })
+		s.deliver(t, 20)
 		s.pass(5 * time.Minute)
 		s.lam.SetFaults(publishertest.Faults{Down: true})
 		s.group.RaiseAll(make([]scomtest.Alert, 5))
@@ -90,7 +86,7 @@ type rewindSite struct {
 	group *scomtest.Group
 	lam   *publishertest.Receiver
 	hook  *publishertest.Receiver
-	log   *lockedText
+	log   *logbuf.Buffer
 	end   func()
 }
 
@@ -104,7 +100,10 @@ func newRewindSiteWith(t *testing.T, more string) *rewindSite {
 func newRewindSiteOf(t *testing.T, scom scomtest.Options, more string) *rewindSite {
 	t.Helper()
 	wire := pipenet.New()
-	s := &rewindSite{wire: wire, group: scomtest.New(scom), lam: publishertest.New(publishertest.Options{}), hook: publishertest.New(publishertest.Options{}), log: &lockedText{}}
+	s := &rewindSite{
+		wire: wire, group: scomtest.New(scom), log: &logbuf.Buffer{},
+		lam: publishertest.New(publishertest.Options{}), hook: publishertest.New(publishertest.Options{}),
+	}
 	console := s.group.Console(scomtest.ConsoleOptions{})
 	for addr, serve := range map[string]func(net.Listener){"scom:80": console.Serve, "lam:80": s.lam.Serve, "hook:80": s.hook.Serve} {
 		ln, err := wire.Listen(addr)
@@ -148,6 +147,14 @@ func newRewindSiteOf(t *testing.T, scom scomtest.Options, more string) *rewindSi
 
 func (s *rewindSite) cursors() operator.Cursors { return operator.Cursors{Cluster: s.n.cluster} }
 
+// deliver raises this many alerts, and waits until the LAM has them.
+func (s *rewindSite) deliver(t *testing.T, alerts int) {
+	t.Helper()
+	want := s.lam.Counts().Events + alerts
+	s.group.RaiseAll(make([]scomtest.Alert, alerts))
+	s.await(t, "the new alerts at the LAM", func() bool { return s.lam.Counts().Events == want })
+}
+
 func (s *rewindSite) pass(d time.Duration) {
 	<-time.After(d)
 	synctest.Wait()
@@ -162,22 +169,4 @@ func (s *rewindSite) await(t *testing.T, what string, cond func() bool) {
 		s.pass(100 * time.Millisecond)
 	}
 	t.Fatalf("not within ten minutes: %s\n%s", what, s.log)
-}
-
-// lockedText is a log that is read while it is written.
-type lockedText struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (l *lockedText) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.buf.Write(b)
-}
-
-func (l *lockedText) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.buf.String()
 }

@@ -17,18 +17,15 @@ import (
 
 func runStopAlarms(n *node, dir string) (end func()) {
 	n.opts.Node.DataDir = dir
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan struct{})
-	go func() { defer close(done); n.alarms.Run(ctx) }()
+	stop := runAlarms(n)
 	pass(time.Minute)
-	return func() { cancel(); <-done }
+	return stop
 }
 
 func TestTheStopAlarmIsClearedThoughTheDiskCouldNotRecordIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		wire, lam, dir, unchanged := newPipes(), publishertest.New(publishertest.Options{}), t.TempDir(), t.TempDir()
-		lam.Serve(wire)
-		defer lam.Close()
+		wire, lam := serveLAM(t)
+		dir, unchanged := t.TempDir(), t.TempDir()
 		f := newFakeCluster(t, 3, "primary", "primary").seeded("")
 		want := func(when string, severities ...int) {
 			t.Helper()
@@ -65,9 +62,7 @@ func TestTheStopAlarmIsClearedThoughTheDiskCouldNotRecordIt(t *testing.T) {
 
 func TestTheNextLeaderClearsTheAlarmOfANodeThatNeverReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		wire, lam := newPipes(), publishertest.New(publishertest.Options{})
-		lam.Serve(wire)
-		defer lam.Close()
+		wire, lam := serveLAM(t)
 		n := nodeOf(newFakeCluster(t, 3, "secondary", "secondary").seeded(""), wire.dial)
 		if _, err := n.serveRequest(t.Context(), "primary", []byte(`{"ask":"clear-stop","stopped":{"node":"primary"}}`)); err != nil {
 			t.Fatal(err)
@@ -85,9 +80,7 @@ func (hungStore) Health() cluster.Health { return cluster.Health{StoreFault: "a 
 
 func TestANodeThatCannotEndRaisesTheStopAlarm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		wire, lam := newPipes(), publishertest.New(publishertest.Options{})
-		lam.Serve(wire)
-		defer lam.Close()
+		wire, lam := serveLAM(t)
 		f := newFakeCluster(t, 3, "primary", "primary").seeded("")
 		runStopAlarms(nodeIn(hungStore{f}, f.View(), wire.dial), "")()
 		if got, _ := alarmsAt(lam); !slices.Equal(got, []int{5}) {
@@ -98,9 +91,7 @@ func TestANodeThatCannotEndRaisesTheStopAlarm(t *testing.T) {
 
 func TestANodeThatWaitsForDiskSpaceAndThenExitsDoesNotCountAsStuck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		wire, lam := newPipes(), publishertest.New(publishertest.Options{})
-		lam.Serve(wire)
-		defer lam.Close()
+		wire, lam := serveLAM(t)
 		f := newFakeCluster(t, 2, "primary", "primary").seeded("")
 		life, cancel := context.WithTimeout(t.Context(), 10*time.Second+leaveTimeout)
 		defer cancel()

@@ -44,19 +44,17 @@ func TestChangesSelectsTheSameThroughRestartsAndReconciles(t *testing.T) {
 		decide.ChangesState:     {0, 249, 254, 0, 255, 249, 0, 255},
 		decide.ChangesOpenClose: {0, 255, 249, 255},
 	} {
-		t.Run(string(changes), func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.Changes, c.ReconcileInterval, c.MinCycle = changes, time.Minute, 5*time.Second })
-				r.begin()
-				for _, state := range life {
-					r.scom.set(1, state, 0)
-					r.pass(10 * time.Second)
-					r.restart()
-					r.pass(100 * time.Second)
-				}
-				r.end()
-				r.wantStates(1, want...)
-			})
+		runInBubble(t, string(changes), func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.Changes, c.ReconcileInterval, c.MinCycle = changes, time.Minute, 5*time.Second })
+			r.begin()
+			for _, state := range life {
+				r.scom.set(1, state, 0)
+				r.pass(10 * time.Second)
+				r.restart()
+				r.pass(100 * time.Second)
+			}
+			r.end()
+			r.wantStates(1, want...)
 		})
 	}
 }
@@ -82,21 +80,19 @@ func TestAChangeIsSentIfTheOneBeforeItMayBeMissing(t *testing.T) {
 			}
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.Changes = decide.ChangesOpenClose })
-				r.begin()
-				r.pass(5 * time.Second)
-				miss(r)
-				r.pass(5 * time.Second)
-				r.end()
-				r.lam.set(func(l *fakeLAM) { l.away, l.refuse, l.got = false, nil, nil })
-				r.scom.set(1, 0, 0)
-				r.begin()
-				r.pass(5 * time.Second)
-				r.end()
-				r.wantStates(1, 0)
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.Changes = decide.ChangesOpenClose })
+			r.begin()
+			r.pass(5 * time.Second)
+			miss(r)
+			r.pass(5 * time.Second)
+			r.end()
+			r.lam.set(func(l *fakeLAM) { l.away, l.refuse, l.got = false, nil, nil })
+			r.scom.set(1, 0, 0)
+			r.begin()
+			r.pass(5 * time.Second)
+			r.end()
+			r.wantStates(1, 0)
 		})
 	}
 }
@@ -109,30 +105,28 @@ func TestAReopeningOpensAgainAfterACrashBetweenTheCloseAndItsCommit(t *testing.T
 		"a pager that is sent all changes": {1, func(c *Config) { c.LifeCycle = pager }},
 		"a chat in a storm":                {minStormBatch, func(c *Config) { c.Changes, c.LifeCycle = decide.ChangesOpenClose, chat }},
 	} {
-		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, c.set)
-				change := func(state uint8, onTaken func([]alert.Event)) {
-					r.lam.set(func(l *fakeLAM) { l.onTaken = onTaken })
-					for n := range c.alerts {
-						r.scom.set(n, state, 0)
-					}
-					r.begin()
-					r.pass(5 * time.Second)
-					_ = r.stop() // the crash ends it with an error
+		runInBubble(t, name, func(t *testing.T) {
+			r := newRig(t, c.set)
+			change := func(state uint8, onTaken func([]alert.Event)) {
+				r.lam.set(func(l *fakeLAM) { l.onTaken = onTaken })
+				for n := range c.alerts {
+					r.scom.set(n, state, 0)
 				}
-				change(alert.StateNew, nil)
-				change(alert.StateClosed, func([]alert.Event) { r.state.ledger() })
-				opened := 0
-				change(249, func(events []alert.Event) {
-					for i := range events {
-						opened += boolInt(events[i].Kind == "" && !events[i].IsUpdate)
-					}
-				})
-				if opened != c.alerts {
-					t.Errorf("%d of %d alerts were opened again", opened, c.alerts)
+				r.begin()
+				r.pass(5 * time.Second)
+				_ = r.stop() // the crash ends it with an error
+			}
+			change(alert.StateNew, nil)
+			change(alert.StateClosed, func([]alert.Event) { r.state.ledger() })
+			opened := 0
+			change(249, func(events []alert.Event) {
+				for i := range events {
+					opened += boolInt(events[i].Kind == "" && !events[i].IsUpdate)
 				}
 			})
+			if opened != c.alerts {
+				t.Errorf("%d of %d alerts were opened again", opened, c.alerts)
+			}
 		})
 	}
 }

@@ -120,24 +120,22 @@ func TestTheEchoOfOurOwnCloseIsNotSentAndAPersonsChangeRightAfterIs(t *testing.T
 
 func TestWhatAPersonChangedJustBeforeOurWriteIsSentWithIt(t *testing.T) {
 	for what, unseen := range map[string]bool{"not polled yet": true, "polled": false} {
-		t.Run(what, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r, ask := echoRig(t)
-				r.scom.set(1, 0, 0)
-				r.begin()
-				r.pass(10 * time.Second)
-				r.scom.put(alert.Alert{ID: id(1), LastModified: r.scom.now(), Owner: "jensen", Name: "disk full", LastModifiedBy: `CONTOSO\jensen`}, 0)
-				if !unseen {
-					r.pass(20 * time.Second)
-				}
-				ask(1)
-				r.pass(time.Minute)
-				r.end()
-				sent := r.lam.taken()
-				if got := sent[len(sent)-1].v.State == 255; got != unseen {
-					t.Errorf("the close was sent: %v, want %v", got, unseen)
-				}
-			})
+		runInBubble(t, what, func(t *testing.T) {
+			r, ask := echoRig(t)
+			r.scom.set(1, 0, 0)
+			r.begin()
+			r.pass(10 * time.Second)
+			r.scom.put(alert.Alert{ID: id(1), LastModified: r.scom.now(), Owner: "jensen", Name: "disk full", LastModifiedBy: `CONTOSO\jensen`}, 0)
+			if !unseen {
+				r.pass(20 * time.Second)
+			}
+			ask(1)
+			r.pass(time.Minute)
+			r.end()
+			sent := r.lam.taken()
+			if got := sent[len(sent)-1].v.State == 255; got != unseen {
+				t.Errorf("the close was sent: %v, want %v", got, unseen)
+			}
 		})
 	}
 }

@@ -43,30 +43,28 @@ func (r *rig) remembered() (n int) {
 
 func TestEventsAreReadInSlicesAndForgotten(t *testing.T) {
 	for name, skew := range map[string]time.Duration{"in step": 0, "SCOM's clock is behind": -40 * time.Minute, "ahead": 40 * time.Minute} {
-		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newEventRig(t, 0, nil)
-				r.scom.skew = skew
-				for i := range 10_000 {
-					r.scom.setAt(i, alert.StateClosed, r.scom.now().Add(-time.Duration(i)*8600*time.Millisecond), 0)
-				}
-				r.begin()
-				for i := range 600 {
-					r.scom.set(1_000_000+i, alert.StateClosed, time.Duration(i%3)*10*time.Second) // some are shown late
-					r.pass(time.Second)
-				}
-				r.pass(time.Minute)
-				r.delivered()
-				r.all()
-				r.inSlices()
-				if n := r.repeated(); n > 0 {
-					t.Errorf("%d events were sent twice", n)
-				}
-				if n := r.remembered(); n > 300 {
-					t.Errorf("%d events are remembered", n)
-				}
-				r.end()
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			r := newEventRig(t, 0, nil)
+			r.scom.skew = skew
+			for i := range 10_000 {
+				r.scom.setAt(i, alert.StateClosed, r.scom.now().Add(-time.Duration(i)*8600*time.Millisecond), 0)
+			}
+			r.begin()
+			for i := range 600 {
+				r.scom.set(1_000_000+i, alert.StateClosed, time.Duration(i%3)*10*time.Second) // some are shown late
+				r.pass(time.Second)
+			}
+			r.pass(time.Minute)
+			r.delivered()
+			r.all()
+			r.inSlices()
+			if n := r.repeated(); n > 0 {
+				t.Errorf("%d events were sent twice", n)
+			}
+			if n := r.remembered(); n > 300 {
+				t.Errorf("%d events are remembered", n)
+			}
+			r.end()
 		})
 	}
 }

@@ -38,29 +38,27 @@ func TestConsoleFaultsLoseNothing(t *testing.T) {
 		{"log-on refused", alert.FaultAuth, 0, true},
 		{"criteria refused", alert.FaultCriteria, 0, true},
 	} {
-		t.Run(c.what, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, nil)
-				r.begin()
-				r.flow(time.Minute, time.Second)
-				r.scom.cut = c.cut
-				r.scom.setFault(func(alert.Query) error {
-					return &alert.Fault{Class: c.class, Console: "scom1", AllConsolesFailed: c.all, Err: errors.New("switched off")}
-				})
-				r.flow(time.Hour, 5*time.Second)
-				if s := r.p.Status(); !s.ConsolesDown || !strings.Contains(s.LastError, "scom1") || s.Lag < 59*time.Minute {
-					t.Errorf("while SCOM is away the status says %+v", s)
-				}
-				r.scom.setFault(nil)
-				r.pass(8 * time.Minute)
-				if s := r.p.Status(); s.ConsolesDown || s.LastError != "" || s.Phase != PhaseIdle || s.Lag != 0 {
-					t.Errorf("after the outage the status says %+v", s)
-				}
-				r.end()
-				r.delivered()
-				r.wantOwn("scom-outage 5", "scom-outage 0")
-				r.all()
+		runInBubble(t, c.what, func(t *testing.T) {
+			r := newRig(t, nil)
+			r.begin()
+			r.flow(time.Minute, time.Second)
+			r.scom.cut = c.cut
+			r.scom.setFault(func(alert.Query) error {
+				return &alert.Fault{Class: c.class, Console: "scom1", AllConsolesFailed: c.all, Err: errors.New("switched off")}
 			})
+			r.flow(time.Hour, 5*time.Second)
+			if s := r.p.Status(); !s.ConsolesDown || !strings.Contains(s.LastError, "scom1") || s.Lag < 59*time.Minute {
+				t.Errorf("while SCOM is away the status says %+v", s)
+			}
+			r.scom.setFault(nil)
+			r.pass(8 * time.Minute)
+			if s := r.p.Status(); s.ConsolesDown || s.LastError != "" || s.Phase != PhaseIdle || s.Lag != 0 {
+				t.Errorf("after the outage the status says %+v", s)
+			}
+			r.end()
+			r.delivered()
+			r.wantOwn("scom-outage 5", "scom-outage 0")
+			r.all()
 		})
 	}
 }
@@ -113,22 +111,20 @@ func TestLAMFaultsLoseNothing(t *testing.T) {
 		{"every third request a 502", func(l *fakeLAM) { l.every = 3 }, func(l *fakeLAM) { l.every = 0 }, false},
 		{"slow", func(l *fakeLAM) { l.slow = 25 * time.Second }, func(l *fakeLAM) { l.slow = 0 }, false},
 	} {
-		t.Run(c.what, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.MaxBatchEvents = 5 })
-				r.begin()
-				r.flow(time.Minute, time.Second)
-				r.lam.set(c.set)
-				r.flow(3*time.Hour, 20*time.Second)
-				r.lam.set(c.unset)
-				r.pass(10 * time.Minute)
-				if s := r.p.Status(); s.RetriesPosts() || s.LastError != "" || s.Undelivered != 0 {
-					t.Errorf("after the outage the status says %+v", s)
-				}
-				r.end()
-				r.delivered()
-				r.all()
-			})
+		runInBubble(t, c.what, func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.MaxBatchEvents = 5 })
+			r.begin()
+			r.flow(time.Minute, time.Second)
+			r.lam.set(c.set)
+			r.flow(3*time.Hour, 20*time.Second)
+			r.lam.set(c.unset)
+			r.pass(10 * time.Minute)
+			if s := r.p.Status(); s.RetriesPosts() || s.LastError != "" || s.Undelivered != 0 {
+				t.Errorf("after the outage the status says %+v", s)
+			}
+			r.end()
+			r.delivered()
+			r.all()
 		})
 	}
 }
@@ -186,24 +182,22 @@ func TestAReadIsGivenUpWhenNobodyTakesItsRows(t *testing.T) {
 // A LAM that is slow, but takes events, must not have SCOM asked for the same rows again and again.
 func TestASlowLAMCostsSCOMNothing(t *testing.T) {
 	for _, slow := range []time.Duration{6 * time.Second, 25 * time.Second} {
-		t.Run(slow.String(), func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.MaxBatchEvents, c.ReconcileInterval = 50, 0 })
-				for n := range 1000 {
-					r.scom.setAt(n, 0, r.scom.now().Add(-time.Hour), 0)
-				}
-				r.scom.perPoll = time.Second
-				r.lam.slow = slow
-				r.begin()
-				r.pass(1000 / 50 * slow)
-				if asked, answered := r.scom.questions(); asked > answered || asked > 10 {
-					t.Errorf("%d questions, %d of them answered to the end", asked, answered)
-				}
-				r.pass(2 * time.Minute)
-				r.end()
-				r.delivered()
-				r.all()
-			})
+		runInBubble(t, slow.String(), func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.MaxBatchEvents, c.ReconcileInterval = 50, 0 })
+			for n := range 1000 {
+				r.scom.setAt(n, 0, r.scom.now().Add(-time.Hour), 0)
+			}
+			r.scom.perPoll = time.Second
+			r.lam.slow = slow
+			r.begin()
+			r.pass(1000 / 50 * slow)
+			if asked, answered := r.scom.questions(); asked > answered || asked > 10 {
+				t.Errorf("%d questions, %d of them answered to the end", asked, answered)
+			}
+			r.pass(2 * time.Minute)
+			r.end()
+			r.delivered()
+			r.all()
 		})
 	}
 }
@@ -287,29 +281,27 @@ func TestFilterDecidesOnlyForIdsNeverSent(t *testing.T) {
 
 func TestMereRepeatCountsAreHeldBackIfNotWanted(t *testing.T) {
 	for _, wanted := range []bool{true, false} {
-		t.Run(fmt.Sprint(wanted), func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.SendRepeatCounts = wanted })
-				put := func(repeats int64, owner string, state uint8) {
-					r.scom.put(alert.Alert{ID: id(1), LastModified: r.scom.now(), RepeatCount: repeats, Owner: owner, ResolutionState: state}, 0)
-					r.pass(5 * time.Second)
-				}
-				r.begin()
-				r.pass(10 * time.Second)
-				put(0, "", 0)
-				put(1, "", 0)
-				put(2, "", 0)
-				put(3, "anna", 0)
-				put(4, "anna", 255)
-				r.end()
-				want := 5
-				if !wanted {
-					want = 3
-				}
-				if got := len(r.lam.taken()); got != want {
-					t.Errorf("%d events, want %d", got, want)
-				}
-			})
+		runInBubble(t, fmt.Sprint(wanted), func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.SendRepeatCounts = wanted })
+			put := func(repeats int64, owner string, state uint8) {
+				r.scom.put(alert.Alert{ID: id(1), LastModified: r.scom.now(), RepeatCount: repeats, Owner: owner, ResolutionState: state}, 0)
+				r.pass(5 * time.Second)
+			}
+			r.begin()
+			r.pass(10 * time.Second)
+			put(0, "", 0)
+			put(1, "", 0)
+			put(2, "", 0)
+			put(3, "anna", 0)
+			put(4, "anna", 255)
+			r.end()
+			want := 5
+			if !wanted {
+				want = 3
+			}
+			if got := len(r.lam.taken()); got != want {
+				t.Errorf("%d events, want %d", got, want)
+			}
 		})
 	}
 }
@@ -419,31 +411,29 @@ func TestTwoVersionsOfAnAlertInOneAnswerStayInOrder(t *testing.T) {
 		return &alert.Alert{ID: id(1), LastModified: at.Truncate(time.Millisecond), ResolutionState: state}
 	}
 	for _, newestFirst := range []bool{false, true} {
-		t.Run(fmt.Sprintf("newest first %v", newestFirst), func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-				r.lam.refuse = func(e alert.Event) bool { return e.ID == id(1) && e.State == 0 }
-				first, second := version(r.scom.now(), 0), version(r.scom.now().Add(time.Second), 255)
-				r.scom.broken = []alert.Row{{Alert: first, ID: first.ID}, {Alert: second, ID: first.ID}}
-				if newestFirst {
-					slices.Reverse(r.scom.broken)
-				}
-				r.begin()
-				r.pass(time.Minute)
-				want := 0 // the close waits behind the refused version
-				if newestFirst {
-					want = 1 // the older version is of no interest any more
-				}
-				if got := len(r.lam.taken()); got != want {
-					t.Errorf("%d events, want %d", got, want)
-				}
-				r.scom.set(2, 0, 0)
-				r.pass(10 * time.Second)
-				r.end()
-				if got := r.lam.taken(); len(got) != 2 || len(r.state.parked) != 0 {
-					t.Errorf("%d taken and %d parked, want the close and the other alert, and no outdated entry", len(got), len(r.state.parked))
-				}
-			})
+		runInBubble(t, fmt.Sprintf("newest first %v", newestFirst), func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
+			r.lam.refuse = func(e alert.Event) bool { return e.ID == id(1) && e.State == 0 }
+			first, second := version(r.scom.now(), 0), version(r.scom.now().Add(time.Second), 255)
+			r.scom.broken = []alert.Row{{Alert: first, ID: first.ID}, {Alert: second, ID: first.ID}}
+			if newestFirst {
+				slices.Reverse(r.scom.broken)
+			}
+			r.begin()
+			r.pass(time.Minute)
+			want := 0 // the close waits behind the refused version
+			if newestFirst {
+				want = 1 // the older version is of no interest any more
+			}
+			if got := len(r.lam.taken()); got != want {
+				t.Errorf("%d events, want %d", got, want)
+			}
+			r.scom.set(2, 0, 0)
+			r.pass(10 * time.Second)
+			r.end()
+			if got := r.lam.taken(); len(got) != 2 || len(r.state.parked) != 0 {
+				t.Errorf("%d taken and %d parked, want the close and the other alert, and no outdated entry", len(got), len(r.state.parked))
+			}
 		})
 	}
 }
@@ -451,38 +441,34 @@ func TestTwoVersionsOfAnAlertInOneAnswerStayInOrder(t *testing.T) {
 // What ends an outage is not waited for until the end of a back-off, which grows to minutes in a long one.
 func TestABackOffEndsWhenTheOtherSideIsBack(t *testing.T) {
 	const hour = 60 * time.Minute
-	t.Run("SCOM", func(t *testing.T) {
-		bubble(t, func(t *testing.T) {
-			r := newRig(t, nil)
-			r.begin()
-			r.pass(10 * time.Second)
-			back := make(chan struct{})
-			r.scom.setFault(func(alert.Query) error {
-				return &alert.Fault{Console: "c1", AllConsolesFailed: true, Recovered: back, Err: errors.New("connection refused")}
-			})
-			r.pass(hour)
-			r.scom.set(1, 0, 0)
-			r.scom.setFault(nil)
-			close(back)
-			r.pass(5 * time.Second)
-			r.end()
-			r.delivered()
+	runInBubble(t, "SCOM", func(t *testing.T) {
+		r := newRig(t, nil)
+		r.begin()
+		r.pass(10 * time.Second)
+		back := make(chan struct{})
+		r.scom.setFault(func(alert.Query) error {
+			return &alert.Fault{Console: "c1", AllConsolesFailed: true, Recovered: back, Err: errors.New("connection refused")}
 		})
+		r.pass(hour)
+		r.scom.set(1, 0, 0)
+		r.scom.setFault(nil)
+		close(back)
+		r.pass(5 * time.Second)
+		r.end()
+		r.delivered()
 	})
-	t.Run("LAM", func(t *testing.T) {
-		bubble(t, func(t *testing.T) {
-			r := newRig(t, nil)
-			r.begin()
-			r.pass(10 * time.Second)
-			back := make(chan struct{})
-			r.lam.set(func(l *fakeLAM) { l.away, l.back = true, back })
-			r.scom.set(1, 0, 0)
-			r.pass(hour)
-			r.lam.set(func(l *fakeLAM) { l.away = false })
-			close(back)
-			r.pass(5 * time.Second)
-			r.end()
-			r.delivered()
-		})
+	runInBubble(t, "LAM", func(t *testing.T) {
+		r := newRig(t, nil)
+		r.begin()
+		r.pass(10 * time.Second)
+		back := make(chan struct{})
+		r.lam.set(func(l *fakeLAM) { l.away, l.back = true, back })
+		r.scom.set(1, 0, 0)
+		r.pass(hour)
+		r.lam.set(func(l *fakeLAM) { l.away = false })
+		close(back)
+		r.pass(5 * time.Second)
+		r.end()
+		r.delivered()
 	})
 }

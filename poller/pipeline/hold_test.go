@@ -25,53 +25,51 @@ func TestOnlyAnAlertThatOutlivesItsHoldIsSent(t *testing.T) {
 		"SCOM is ahead":   {prepare: func(r *rig) { r.scom.skew = time.Hour }, failover: true},
 		"closes filtered": {prepare: func(r *rig) { r.enc.wants = func(a *alert.Alert) bool { return !a.Closed() } }},
 	} {
-		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.Hold, c.ReconcileInterval, c.MinCycle = hold, 0, 2*time.Second })
-				c.prepare(r)
-				added, began := r.scom.now(), time.Now()
-				for n := range 3 {
-					r.setRaised(n, 0, added)
-				}
-				r.begin()
-				for n := range 9 { // other alerts move the cursor on
-					r.pass(time.Minute)
-					r.scom.set(10+n, 0, 0)
-					if n == 1 {
-						r.setRaised(1, 249, added)
-						r.setRaised(2, 255, added)
-					}
-					if c.failover && n%4 == 0 {
-						r.restart()
-					}
-				}
-				r.pass(30 * time.Second)
-				r.scom.change(func(s *fakeSCOM) {
-					if back := alert.MillisOf(s.now()).Sub(s.polls[len(s.polls)-1].From); back > 3*time.Minute {
-						t.Errorf("a poll reaches back %s", back)
-					}
-				})
-				if s := r.p.Status(); s.OnHold != 2 || s.Starting || s.Lag > 0 || s.Undelivered > 0 || time.Now().After(s.BehindAt) {
-					t.Errorf("got %+v, want two alerts on hold, and no delay", s)
-				}
+		runInBubble(t, name, func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.Hold, c.ReconcileInterval, c.MinCycle = hold, 0, 2*time.Second })
+			c.prepare(r)
+			added, began := r.scom.now(), time.Now()
+			for n := range 3 {
+				r.setRaised(n, 0, added)
+			}
+			r.begin()
+			for n := range 9 { // other alerts move the cursor on
 				r.pass(time.Minute)
-				r.wantStates(0, 0)
-				r.wantStates(1, 249)
-				r.wantStates(2)
-				for _, x := range r.lam.taken() {
-					if took := x.at.Sub(began); x.v.ID == id(0) && (took < hold || took > hold+5*time.Second) {
-						t.Errorf("it was sent after %s, want %s", took, hold)
-					}
+				r.scom.set(10+n, 0, 0)
+				if n == 1 {
+					r.setRaised(1, 249, added)
+					r.setRaised(2, 255, added)
 				}
-				r.pass(30 * time.Second) // the cursor waits at the beginning of a term
-				if s := r.p.Status(); s.Lateness > 0 || s.Cursor < alert.MillisOf(added.Add(8*time.Minute)) {
-					t.Errorf("got a lateness of %s and the cursor %s afterwards", s.Lateness, s.Cursor)
+				if c.failover && n%4 == 0 {
+					r.restart()
 				}
-				r.setRaised(0, 255, added)
-				r.pass(5 * time.Second)
-				r.end()
-				r.wantStates(0, 0, 255)
+			}
+			r.pass(30 * time.Second)
+			r.scom.change(func(s *fakeSCOM) {
+				if back := alert.MillisOf(s.now()).Sub(s.polls[len(s.polls)-1].From); back > 3*time.Minute {
+					t.Errorf("a poll reaches back %s", back)
+				}
 			})
+			if s := r.p.Status(); s.OnHold != 2 || s.Starting || s.Lag > 0 || s.Undelivered > 0 || time.Now().After(s.BehindAt) {
+				t.Errorf("got %+v, want two alerts on hold, and no delay", s)
+			}
+			r.pass(time.Minute)
+			r.wantStates(0, 0)
+			r.wantStates(1, 249)
+			r.wantStates(2)
+			for _, x := range r.lam.taken() {
+				if took := x.at.Sub(began); x.v.ID == id(0) && (took < hold || took > hold+5*time.Second) {
+					t.Errorf("it was sent after %s, want %s", took, hold)
+				}
+			}
+			r.pass(30 * time.Second) // the cursor waits at the beginning of a term
+			if s := r.p.Status(); s.Lateness > 0 || s.Cursor < alert.MillisOf(added.Add(8*time.Minute)) {
+				t.Errorf("got a lateness of %s and the cursor %s afterwards", s.Lateness, s.Cursor)
+			}
+			r.setRaised(0, 255, added)
+			r.pass(5 * time.Second)
+			r.end()
+			r.wantStates(0, 0, 255)
 		})
 	}
 }
@@ -110,28 +108,26 @@ func TestAHeldAlertThatWasPostedIsClosed(t *testing.T) {
 
 func TestAHoldIsKeptIfTheClockWasSetBackWhileTheReaderWaited(t *testing.T) {
 	for name, firstRead := range map[string]bool{"in the first read": true, "later": false} {
-		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.Hold, c.MaxBatchEvents = 2*time.Minute, 1 })
-				if !firstRead {
-					r.begin()
-					r.pass(5 * time.Second)
-				}
-				r.lam.set(func(l *fakeLAM) { l.away = true })
-				r.setRange(1, 10, 0) // more than the pipeline holds
-				if firstRead {
-					r.begin()
-				}
-				r.pass(10 * time.Minute)
-				r.stepClock(-5 * time.Minute)
-				r.setRaised(0, 0, r.scom.now())
-				r.lam.set(func(l *fakeLAM) { l.away = false })
-				r.pass(time.Minute)
-				r.wantStates(0)
-				r.pass(2 * time.Minute)
-				r.end()
-				r.wantStates(0, 0)
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.Hold, c.MaxBatchEvents = 2*time.Minute, 1 })
+			if !firstRead {
+				r.begin()
+				r.pass(5 * time.Second)
+			}
+			r.lam.set(func(l *fakeLAM) { l.away = true })
+			r.setRange(1, 10, 0) // more than the pipeline holds
+			if firstRead {
+				r.begin()
+			}
+			r.pass(10 * time.Minute)
+			r.stepClock(-5 * time.Minute)
+			r.setRaised(0, 0, r.scom.now())
+			r.lam.set(func(l *fakeLAM) { l.away = false })
+			r.pass(time.Minute)
+			r.wantStates(0)
+			r.pass(2 * time.Minute)
+			r.end()
+			r.wantStates(0, 0)
 		})
 	}
 }

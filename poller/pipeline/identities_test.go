@@ -54,50 +54,48 @@ func TestTheCloseOfARemovedAlertReachesIt(t *testing.T) {
 		{"of some alerts, shown now", map[string]string{"signature": `name == "disk 3" ? host + name : id`}, shownNow, false},
 		{"of some alerts, unknown", map[string]string{"signature": `name == "disk 3" || name == "disk 5" ? host + name : id`}, unknown, true},
 	} {
-		t.Run(c.what, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.ReconcileInterval = 11 * time.Minute })
-				n, err := normalise.Compile(normalise.Config{ManagementGroup: "CONTOSO-MG", Cluster: "c", Mapping: c.mapping})
-				if err != nil {
-					t.Fatal(err)
-				}
-				r.real = n
-				r.begin()
-				for i := range 10 {
-					name := "disk " + string(rune('0'+i))
-					r.scom.put(alert.Alert{ID: id(i), LastModified: r.scom.now(), Name: name, PrincipalName: "db1.contoso.com", Severity: alert.Error}, 0)
-				}
-				r.pass(10 * time.Second)
-				open := callings(t, r.lam)
-				if c.when != sentNow {
-					r.end()
-					if c.when == unknown {
-						r.scom.groom(3)
-					}
-					r.begin()
-				}
-				r.pass(3 * time.Minute) // the first pass
-				r.scom.groom(3)
-				r.pass(40 * time.Minute)
-				all := callings(t, r.lam)[len(open):]
-				switch {
-				case c.byHand && len(all) == 0:
-					r.checkByHand(id(3))
-				case c.byHand || len(all) != 1:
-					t.Fatalf("closed %+v, want one close, or none where nobody knows the name", all)
-				default:
-					var want called
-					for i, x := range r.lam.taken()[:len(open)] {
-						if x.v.ID == id(3) {
-							want = open[i]
-						}
-					}
-					if want.Severity = 0; all[0] != want {
-						t.Errorf("closed %+v, want %+v", all[0], want)
-					}
-				}
+		runInBubble(t, c.what, func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.ReconcileInterval = 11 * time.Minute })
+			n, err := normalise.Compile(normalise.Config{ManagementGroup: "CONTOSO-MG", Cluster: "c", Mapping: c.mapping})
+			if err != nil {
+				t.Fatal(err)
+			}
+			r.real = n
+			r.begin()
+			for i := range 10 {
+				name := "disk " + string(rune('0'+i))
+				r.scom.put(alert.Alert{ID: id(i), LastModified: r.scom.now(), Name: name, PrincipalName: "db1.contoso.com", Severity: alert.Error}, 0)
+			}
+			r.pass(10 * time.Second)
+			open := callings(t, r.lam)
+			if c.when != sentNow {
 				r.end()
-			})
+				if c.when == unknown {
+					r.scom.groom(3)
+				}
+				r.begin()
+			}
+			r.pass(3 * time.Minute) // the first pass
+			r.scom.groom(3)
+			r.pass(40 * time.Minute)
+			all := callings(t, r.lam)[len(open):]
+			switch {
+			case c.byHand && len(all) == 0:
+				r.checkByHand(id(3))
+			case c.byHand || len(all) != 1:
+				t.Fatalf("closed %+v, want one close, or none where nobody knows the name", all)
+			default:
+				var want called
+				for i, x := range r.lam.taken()[:len(open)] {
+					if x.v.ID == id(3) {
+						want = open[i]
+					}
+				}
+				if want.Severity = 0; all[0] != want {
+					t.Errorf("closed %+v, want %+v", all[0], want)
+				}
+			}
+			r.end()
 		})
 	}
 }

@@ -12,20 +12,18 @@ import (
 func TestLateRowsAreDelivered(t *testing.T) {
 	for _, skew := range []time.Duration{0, 10 * time.Minute, -10 * time.Minute} {
 		for _, noDate := range []bool{false, true} {
-			t.Run(fmt.Sprintf("skew %v, no date %v", skew, noDate), func(t *testing.T) {
-				bubble(t, func(t *testing.T) {
-					r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-					r.scom.skew, r.scom.noDate = skew, noDate
-					r.begin()
-					for n := range 600 {
-						r.scom.set(n, 0, time.Duration(n*7%31)*time.Second)
-						r.pass(time.Second)
-					}
-					r.pass(time.Minute)
-					r.end()
-					r.delivered()
-					r.all()
-				})
+			runInBubble(t, fmt.Sprintf("skew %v, no date %v", skew, noDate), func(t *testing.T) {
+				r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
+				r.scom.skew, r.scom.noDate = skew, noDate
+				r.begin()
+				for n := range 600 {
+					r.scom.set(n, 0, time.Duration(n*7%31)*time.Second)
+					r.pass(time.Second)
+				}
+				r.pass(time.Minute)
+				r.end()
+				r.delivered()
+				r.all()
 			})
 		}
 	}
@@ -35,29 +33,27 @@ func TestLateRowsAreDelivered(t *testing.T) {
 func TestNoLateRowIsMissed(t *testing.T) {
 	for _, late := range []time.Duration{60 * time.Second, 76 * time.Second, 90 * time.Second} {
 		for what, outage := range map[string]time.Duration{"steady": 0, "after an outage": 20 * time.Minute} {
-			t.Run(fmt.Sprint(late, " ", what), func(t *testing.T) {
-				bubble(t, func(t *testing.T) {
-					r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-					r.scom.perPoll = 400 * time.Millisecond
-					r.begin()
-					r.pass(time.Minute)
-					if outage > 0 {
-						r.scom.setFault(faultAll(alert.FaultTransport))
-						r.pass(outage)
+			runInBubble(t, fmt.Sprint(late, " ", what), func(t *testing.T) {
+				r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
+				r.scom.perPoll = 400 * time.Millisecond
+				r.begin()
+				r.pass(time.Minute)
+				if outage > 0 {
+					r.scom.setFault(faultAll(alert.FaultTransport))
+					r.pass(outage)
+				}
+				for n := range 150 {
+					r.scom.set(2*n, 0, late)
+					r.scom.set(2*n+1, 0, 0)
+					r.pass(1700 * time.Millisecond)
+					if n == 75 {
+						r.scom.setFault(nil)
 					}
-					for n := range 150 {
-						r.scom.set(2*n, 0, late)
-						r.scom.set(2*n+1, 0, 0)
-						r.pass(1700 * time.Millisecond)
-						if n == 75 {
-							r.scom.setFault(nil)
-						}
-					}
-					r.pass(10 * time.Minute)
-					r.end()
-					r.delivered()
-					r.all()
-				})
+				}
+				r.pass(10 * time.Minute)
+				r.end()
+				r.delivered()
+				r.all()
 			})
 		}
 	}
@@ -125,34 +121,32 @@ func TestFastPollsFindWhatIsALittleLate(t *testing.T) {
 func TestLateRowsFromBeforeAStepOfTheClockArrive(t *testing.T) {
 	for _, step := range []time.Duration{time.Minute, 10 * time.Minute, 6 * time.Hour, 72 * time.Hour} {
 		for _, stopped := range []bool{false, true} {
-			t.Run(fmt.Sprintf("step %v, while stopped %v", step, stopped), func(t *testing.T) {
-				bubble(t, func(t *testing.T) {
-					r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-					r.scom.set(0, 0, 0)
-					r.begin()
-					if r.pass(5 * time.Minute); stopped {
-						r.end()
-					}
-					const alerts = 8
-					for n := range alerts {
-						r.scom.set(1+n, 0, time.Duration(n)*10*time.Second)
-					}
-					r.pass(time.Second)
-					r.stepClock(step)
-					r.scom.set(100, 0, 0)
-					if stopped {
-						r.begin()
-					}
-					r.pass(3 * time.Minute)
-					for n := range alerts {
-						r.wantStates(1+n, 0)
-					}
-					r.wantStates(100, 0)
-					if s := r.p.Status(); s.Lateness > 90*time.Second || s.Cursor < alert.MillisOf(r.scom.now().Add(-3*time.Minute)) {
-						t.Errorf("got a lateness of %s and the cursor %s, want no more than is true, and the newest row", s.Lateness, s.Cursor)
-					}
+			runInBubble(t, fmt.Sprintf("step %v, while stopped %v", step, stopped), func(t *testing.T) {
+				r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
+				r.scom.set(0, 0, 0)
+				r.begin()
+				if r.pass(5 * time.Minute); stopped {
 					r.end()
-				})
+				}
+				const alerts = 8
+				for n := range alerts {
+					r.scom.set(1+n, 0, time.Duration(n)*10*time.Second)
+				}
+				r.pass(time.Second)
+				r.stepClock(step)
+				r.scom.set(100, 0, 0)
+				if stopped {
+					r.begin()
+				}
+				r.pass(3 * time.Minute)
+				for n := range alerts {
+					r.wantStates(1+n, 0)
+				}
+				r.wantStates(100, 0)
+				if s := r.p.Status(); s.Lateness > 90*time.Second || s.Cursor < alert.MillisOf(r.scom.now().Add(-3*time.Minute)) {
+					t.Errorf("got a lateness of %s and the cursor %s, want no more than is true, and the newest row", s.Lateness, s.Cursor)
+				}
+				r.end()
 			})
 		}
 	}
@@ -162,23 +156,21 @@ func TestLateRowsFromBeforeAStepOfTheClockArrive(t *testing.T) {
 func TestLateRowsFromBetweenTwoStepsOfTheClockArrive(t *testing.T) {
 	const back = 15 * time.Minute
 	for _, forward := range []time.Duration{back + time.Minute, 72 * time.Hour} {
-		t.Run(forward.String(), func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-				r.begin()
-				r.pass(5 * time.Minute)
-				r.setNow(0, 0)
-				r.pass(10 * time.Second)
-				r.stepClock(-back)
-				r.pass(3 * time.Minute)
-				r.end()
-				r.scom.set(1, 0, time.Minute)
-				r.stepClock(forward)
-				r.begin()
-				r.pass(3 * time.Minute)
-				r.wantStates(1, 0)
-				r.end()
-			})
+		runInBubble(t, forward.String(), func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
+			r.begin()
+			r.pass(5 * time.Minute)
+			r.setNow(0, 0)
+			r.pass(10 * time.Second)
+			r.stepClock(-back)
+			r.pass(3 * time.Minute)
+			r.end()
+			r.scom.set(1, 0, time.Minute)
+			r.stepClock(forward)
+			r.begin()
+			r.pass(3 * time.Minute)
+			r.wantStates(1, 0)
+			r.end()
 		})
 	}
 }

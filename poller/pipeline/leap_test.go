@@ -41,37 +41,35 @@ func TestANewTermReadsADaysBacklogInSlices(t *testing.T) {
 		"busy from the start": {quietMinutes: 0, wideQueries: 0},
 		"after a quiet hour":  {quietMinutes: 60, wideQueries: 1},
 	} {
-		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				const perMinute = 10
-				r := afterADayWithoutALeader(t, func(r *rig, minute int) {
-					for n := 0; n < perMinute && minute >= c.quietMinutes; n++ {
-						r.scom.set(1+minute*perMinute+n, alert.StateNew, 0)
-					}
-				})
-				isWide := func(q alert.Query) bool { return len(r.scom.answer(q)) > 4*60*perMinute }
-				wideQueries := 0
-				r.scom.setFault(func(q alert.Query) error {
-					if isWide(q) {
-						wideQueries++
-					}
-					return nil
-				})
-				_, answeredBefore := r.scom.questions()
-
-				r.begin()
-				r.pass(5 * time.Minute)
-				r.end()
-				r.delivered()
-				if wideQueries != c.wideQueries || r.repeated() > 0 {
-					t.Errorf("got %d wide queries and %d duplicates, want %d and none", wideQueries, r.repeated(), c.wideQueries)
-				}
-				for _, q := range r.scom.polls[answeredBefore:] {
-					if isWide(q) {
-						t.Errorf("%+v was read to its end", q)
-					}
+		runInBubble(t, name, func(t *testing.T) {
+			const perMinute = 10
+			r := afterADayWithoutALeader(t, func(r *rig, minute int) {
+				for n := 0; n < perMinute && minute >= c.quietMinutes; n++ {
+					r.scom.set(1+minute*perMinute+n, alert.StateNew, 0)
 				}
 			})
+			isWide := func(q alert.Query) bool { return len(r.scom.answer(q)) > 4*60*perMinute }
+			wideQueries := 0
+			r.scom.setFault(func(q alert.Query) error {
+				if isWide(q) {
+					wideQueries++
+				}
+				return nil
+			})
+			_, answeredBefore := r.scom.questions()
+
+			r.begin()
+			r.pass(5 * time.Minute)
+			r.end()
+			r.delivered()
+			if wideQueries != c.wideQueries || r.repeated() > 0 {
+				t.Errorf("got %d wide queries and %d duplicates, want %d and none", wideQueries, r.repeated(), c.wideQueries)
+			}
+			for _, q := range r.scom.polls[answeredBefore:] {
+				if isWide(q) {
+					t.Errorf("%+v was read to its end", q)
+				}
+			}
 		})
 	}
 }

@@ -41,30 +41,28 @@ func TestAnAnswerThatIsTooLargeIsAskedForInParts(t *testing.T) {
 	for what, class := range map[string]alert.FaultClass{
 		"timeout": alert.FaultTimeout, "transport": alert.FaultTransport, "criteria": alert.FaultCriteria, "auth": alert.FaultAuth, "answer": alert.FaultResponse,
 	} {
-		t.Run(what, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-				r.scom.atMost(300, class)
-				for n := range 500 {
-					r.scom.setAt(n, 0, r.scom.now().Add(-time.Duration(n)*10*time.Minute), 0)
-				}
-				r.begin()
-				if d := r.until(func() bool { return len(r.lam.taken()) == 500 }); d > time.Minute {
-					t.Errorf("the first read took %v", d)
-				}
-				r.scom.setFault(faultAll(alert.FaultTransport))
-				for n := range 400 {
-					r.scom.set(1000+n, 0, 0)
-					r.pass(100 * time.Millisecond)
-				}
-				r.scom.atMost(300, class)
-				if d := r.until(func() bool { return len(r.lam.taken()) == 900 }); d > 2*time.Minute {
-					t.Errorf("what came during an outage took %v", d)
-				}
-				r.end()
-				r.delivered()
-				r.all()
-			})
+		runInBubble(t, what, func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
+			r.scom.atMost(300, class)
+			for n := range 500 {
+				r.scom.setAt(n, 0, r.scom.now().Add(-time.Duration(n)*10*time.Minute), 0)
+			}
+			r.begin()
+			if d := r.until(func() bool { return len(r.lam.taken()) == 500 }); d > time.Minute {
+				t.Errorf("the first read took %v", d)
+			}
+			r.scom.setFault(faultAll(alert.FaultTransport))
+			for n := range 400 {
+				r.scom.set(1000+n, 0, 0)
+				r.pass(100 * time.Millisecond)
+			}
+			r.scom.atMost(300, class)
+			if d := r.until(func() bool { return len(r.lam.taken()) == 900 }); d > 2*time.Minute {
+				t.Errorf("what came during an outage took %v", d)
+			}
+			r.end()
+			r.delivered()
+			r.all()
 		})
 	}
 }
@@ -101,28 +99,26 @@ func TestAStormPassesAConsoleOfSmallAnswers(t *testing.T) {
 // An outage makes questions fail, too, but says nothing about their size.
 func TestAfterAnOutageEverythingIsAskedForAtOnce(t *testing.T) {
 	for _, class := range []alert.FaultClass{alert.FaultTimeout, alert.FaultTransport} {
-		t.Run(class.String(), func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-				r.begin()
-				r.pass(time.Minute)
-				back := make(chan struct{})
-				r.scom.setFault(func(alert.Query) error {
-					return &alert.Fault{Class: class, Console: "scom1", AllConsolesFailed: true, Recovered: back, Err: errors.New("switched off")}
-				})
-				for n := range 200 {
-					r.scom.set(n, 0, 0)
-					r.pass(15 * time.Second)
-				}
-				r.scom.setFault(nil)
-				close(back)
-				asked := r.asked()
-				r.pass(2 * time.Second)
-				if n := r.asked() - asked; len(r.lam.taken()) != 200 || n > 25 {
-					t.Errorf("two seconds after the console is back %d of 200 alerts have arrived, by %d questions", len(r.lam.taken()), n)
-				}
-				r.end()
+		runInBubble(t, class.String(), func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
+			r.begin()
+			r.pass(time.Minute)
+			back := make(chan struct{})
+			r.scom.setFault(func(alert.Query) error {
+				return &alert.Fault{Class: class, Console: "scom1", AllConsolesFailed: true, Recovered: back, Err: errors.New("switched off")}
 			})
+			for n := range 200 {
+				r.scom.set(n, 0, 0)
+				r.pass(15 * time.Second)
+			}
+			r.scom.setFault(nil)
+			close(back)
+			asked := r.asked()
+			r.pass(2 * time.Second)
+			if n := r.asked() - asked; len(r.lam.taken()) != 200 || n > 25 {
+				t.Errorf("two seconds after the console is back %d of 200 alerts have arrived, by %d questions", len(r.lam.taken()), n)
+			}
+			r.end()
 		})
 	}
 }
@@ -130,42 +126,40 @@ func TestAfterAnOutageEverythingIsAskedForAtOnce(t *testing.T) {
 // One alert that SCOM stumbles over must not keep the others away.
 func TestAnAlertThatSCOMCannotShowHoldsUpNoOthers(t *testing.T) {
 	for what, class := range map[string]alert.FaultClass{"no answer": alert.FaultTransport, "an answer that breaks off": alert.FaultResponse} {
-		t.Run(what, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, nil)
-				r.scom.failOn(class, func(rows []*alert.Alert) bool {
-					return slices.ContainsFunc(rows, func(a *alert.Alert) bool { return a.ID == id(0) })
-				})
-				for n := range 100 {
-					r.scom.setAt(n, 0, r.scom.now().Add(-time.Duration(n+1)*time.Hour), 0)
-				}
-				r.begin()
-				if d := r.until(func() bool { return len(r.lam.taken()) == 99 }); d > 2*time.Minute {
-					t.Errorf("the first read took %v", d)
-				}
-				r.scom.set(0, 0, 0) // it repeats
-				r.pass(time.Second)
-				for n := range 10 {
-					r.scom.set(200+n, 0, 0)
-					r.pass(time.Second)
-				}
-				if d := r.until(func() bool { return len(r.lam.taken()) == 109 }); d > 2*time.Minute {
-					t.Errorf("the alerts after it took %v", d)
-				}
-				if s := r.p.Status(); !strings.Contains(strings.Join(s.Warnings, "\n"), "does not show the alerts last modified from") || s.Faults.Poll.Error != "" {
-					t.Errorf("warnings %q, error %q; want the time that SCOM does not show", s.Warnings, s.Faults.Poll.Error)
-				}
-				if r.pass(5 * time.Minute); r.p.Status().OverdueAt.After(time.Now()) {
-					t.Error("nothing is overdue, although an open alert is unread")
-				}
-				r.scom.setFault(nil)
-				r.pass(2 * time.Minute) // a reconcile
-				if s := r.p.Status(); len(s.Warnings) > 0 || s.OverdueAt.Before(time.Now()) {
-					t.Errorf("once SCOM shows it: %q, overdue at %v", s.Warnings, s.OverdueAt)
-				}
-				r.end()
-				r.delivered()
+		runInBubble(t, what, func(t *testing.T) {
+			r := newRig(t, nil)
+			r.scom.failOn(class, func(rows []*alert.Alert) bool {
+				return slices.ContainsFunc(rows, func(a *alert.Alert) bool { return a.ID == id(0) })
 			})
+			for n := range 100 {
+				r.scom.setAt(n, 0, r.scom.now().Add(-time.Duration(n+1)*time.Hour), 0)
+			}
+			r.begin()
+			if d := r.until(func() bool { return len(r.lam.taken()) == 99 }); d > 2*time.Minute {
+				t.Errorf("the first read took %v", d)
+			}
+			r.scom.set(0, 0, 0) // it repeats
+			r.pass(time.Second)
+			for n := range 10 {
+				r.scom.set(200+n, 0, 0)
+				r.pass(time.Second)
+			}
+			if d := r.until(func() bool { return len(r.lam.taken()) == 109 }); d > 2*time.Minute {
+				t.Errorf("the alerts after it took %v", d)
+			}
+			if s := r.p.Status(); !strings.Contains(strings.Join(s.Warnings, "\n"), "does not show the alerts last modified from") || s.Faults.Poll.Error != "" {
+				t.Errorf("warnings %q, error %q; want the time that SCOM does not show", s.Warnings, s.Faults.Poll.Error)
+			}
+			if r.pass(5 * time.Minute); r.p.Status().OverdueAt.After(time.Now()) {
+				t.Error("nothing is overdue, although an open alert is unread")
+			}
+			r.scom.setFault(nil)
+			r.pass(2 * time.Minute) // a reconcile
+			if s := r.p.Status(); len(s.Warnings) > 0 || s.OverdueAt.Before(time.Now()) {
+				t.Errorf("once SCOM shows it: %q, overdue at %v", s.Warnings, s.OverdueAt)
+			}
+			r.end()
+			r.delivered()
 		})
 	}
 }

@@ -61,42 +61,38 @@ func TestACloseWithATimeFromTheFutureIsSentAsAPrecaution(t *testing.T) {
 		"closed in the future":   {0, 5 * time.Minute, []uint8{255}},
 		"raised after its close": {30 * time.Second, 0, []uint8{255}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.Selective = true })
-				r.enc.wants = func(a *alert.Alert) bool { return a.ResolutionState == alert.StateNew }
-				r.begin()
-				r.pass(5 * time.Second)
-				now := r.scom.now()
-				r.scom.put(alert.Alert{ID: id(0), TimeAdded: now.Add(c.raised), LastModified: now.Add(c.closed), ResolutionState: alert.StateClosed}, 0)
-				r.pass(5 * time.Second)
-				r.end()
-				r.wantStates(0, c.want...)
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.Selective = true })
+			r.enc.wants = func(a *alert.Alert) bool { return a.ResolutionState == alert.StateNew }
+			r.begin()
+			r.pass(5 * time.Second)
+			now := r.scom.now()
+			r.scom.put(alert.Alert{ID: id(0), TimeAdded: now.Add(c.raised), LastModified: now.Add(c.closed), ResolutionState: alert.StateClosed}, 0)
+			r.pass(5 * time.Second)
+			r.end()
+			r.wantStates(0, c.want...)
 		})
 	}
 }
 
 func TestSendOpenIsNotLostToAChangeThatIsOnlyRecorded(t *testing.T) {
 	for delay := time.Duration(0); delay < 3*time.Second; delay += 130 * time.Millisecond {
-		t.Run(delay.String(), func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.Changes, c.Cycle = decide.ChangesState, time.Second })
-				r.state.slow = 400 * time.Millisecond
-				r.scom.set(1, 0, 0)
-				r.begin()
-				r.pass(10 * time.Second)
-				r.scom.set(1, 0, 0) // such as a ticket number
-				r.pass(delay)
-				if n, err := r.p.ResendOpen(t.Context(), func(alert.ID) bool { return true }); n != 1 || err != nil {
-					t.Fatalf("got %d, %v; want 1", n, err)
-				}
-				r.pass(time.Minute)
-				r.end()
-				if got := len(r.lam.taken()); got != 2 {
-					t.Errorf("got %d events, want 2", got)
-				}
-			})
+		runInBubble(t, delay.String(), func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.Changes, c.Cycle = decide.ChangesState, time.Second })
+			r.state.slow = 400 * time.Millisecond
+			r.scom.set(1, 0, 0)
+			r.begin()
+			r.pass(10 * time.Second)
+			r.scom.set(1, 0, 0) // such as a ticket number
+			r.pass(delay)
+			if n, err := r.p.ResendOpen(t.Context(), func(alert.ID) bool { return true }); n != 1 || err != nil {
+				t.Fatalf("got %d, %v; want 1", n, err)
+			}
+			r.pass(time.Minute)
+			r.end()
+			if got := len(r.lam.taken()); got != 2 {
+				t.Errorf("got %d events, want 2", got)
+			}
 		})
 	}
 }

@@ -30,17 +30,15 @@ var queuedDestinations = map[string]func(*rig){
 // atEachQueue runs the test with each of queuedDestinations. prepare may be nil.
 func atEachQueue(t *testing.T, prepare func(*rig), test func(*testing.T, *rig)) {
 	for name, configure := range queuedDestinations {
-		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newPager(t, func(r *rig) {
-					configure(r)
-					if prepare != nil {
-						prepare(r)
-					}
-				})
-				test(t, r)
-				r.end()
+		runInBubble(t, name, func(t *testing.T) {
+			r := newPager(t, func(r *rig) {
+				configure(r)
+				if prepare != nil {
+					prepare(r)
+				}
 			})
+			test(t, r)
+			r.end()
 		})
 	}
 }

@@ -142,33 +142,31 @@ func TestOnlyARiseAboveTheHighestSeverityIsSent(t *testing.T) {
 		"chat":       chat,
 	}
 	for name, lifeCycle := range lifeCycles {
-		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.Changes, c.LifeCycle = decide.ChangesOpenClose, lifeCycle })
-				set := func(n int, severities ...alert.Severity) {
-					for _, s := range severities {
-						r.scom.put(alert.Alert{ID: id(n), LastModified: r.scom.now(), Severity: s}, 0)
-						r.pass(5 * time.Second)
-						r.restart()
-					}
+		runInBubble(t, name, func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.Changes, c.LifeCycle = decide.ChangesOpenClose, lifeCycle })
+			set := func(n int, severities ...alert.Severity) {
+				for _, s := range severities {
+					r.scom.put(alert.Alert{ID: id(n), LastModified: r.scom.now(), Severity: s}, 0)
+					r.pass(5 * time.Second)
+					r.restart()
 				}
-				r.begin()
-				set(0, alert.Warning)
-				set(1, alert.Warning)
-				r.state.get(func(s *fakeState) { // as in data of the second format
-					for id, last := range s.sent {
-						s.sent[id] = asSent(last.Version)
-					}
-				})
-				set(1, alert.Error)     // nothing says what it had
-				r.pass(2 * time.Minute) // a reconcile records the severities
-				set(0, alert.Error, alert.Warning, alert.Error)
-				r.end()
-				r.wantStates(1, 0)
-				if r.wantStates(0, 0, 0); !r.lam.got[len(r.lam.got)-1].escalated {
-					t.Error("the rise is not marked")
+			}
+			r.begin()
+			set(0, alert.Warning)
+			set(1, alert.Warning)
+			r.state.get(func(s *fakeState) { // as in data of the second format
+				for id, last := range s.sent {
+					s.sent[id] = asSent(last.Version)
 				}
 			})
+			set(1, alert.Error)     // nothing says what it had
+			r.pass(2 * time.Minute) // a reconcile records the severities
+			set(0, alert.Error, alert.Warning, alert.Error)
+			r.end()
+			r.wantStates(1, 0)
+			if r.wantStates(0, 0, 0); !r.lam.got[len(r.lam.got)-1].escalated {
+				t.Error("the rise is not marked")
+			}
 		})
 	}
 }
@@ -246,34 +244,32 @@ func TestAnEndIsSentIfAMergeOpensItsAlertBeforeItIsRecorded(t *testing.T) {
 func TestAnAlertThatReopensAfterTheClockWasSetBackIsOpenAtThePager(t *testing.T) {
 	for name, posted := range map[string]int{"its trigger is being posted": 1, "a change waits to be recorded": 2} {
 		for _, closedFor := range []time.Duration{5 * time.Second, 90 * time.Second, 5 * time.Minute} {
-			t.Run(name+", closed for "+closedFor.String(), func(t *testing.T) {
-				bubble(t, func(t *testing.T) {
-					r := newPager(t, func(r *rig) { r.lam.slow = 30 * time.Second })
-					for n := 1; n <= posted; n++ {
-						r.pass(10 * time.Minute) // longer than the step, so that only the waiting version is later than the close
-						r.setNow(n, alert.StateNew)
-					}
-					if r.pass(5 * time.Second); posted != 1 {
-						r.setNow(1, alert.StateNew)
-						r.pass(5 * time.Second)
-					}
-					r.stepClock(-8 * time.Minute)
-					r.pass(5 * time.Second)
-					r.setNow(1, alert.StateClosed)
-					r.pass(closedFor)
+			runInBubble(t, name+", closed for "+closedFor.String(), func(t *testing.T) {
+				r := newPager(t, func(r *rig) { r.lam.slow = 30 * time.Second })
+				for n := 1; n <= posted; n++ {
+					r.pass(10 * time.Minute) // longer than the step, so that only the waiting version is later than the close
+					r.setNow(n, alert.StateNew)
+				}
+				if r.pass(5 * time.Second); posted != 1 {
 					r.setNow(1, alert.StateNew)
-					r.pass(10 * time.Minute)
-					r.end()
-					open := false
-					for _, x := range r.lam.taken() {
-						if x.v.ID == id(1) {
-							open = x.v.State == alert.StateNew && (open || !x.follows) // an event that follows is no trigger
-						}
+					r.pass(5 * time.Second)
+				}
+				r.stepClock(-8 * time.Minute)
+				r.pass(5 * time.Second)
+				r.setNow(1, alert.StateClosed)
+				r.pass(closedFor)
+				r.setNow(1, alert.StateNew)
+				r.pass(10 * time.Minute)
+				r.end()
+				open := false
+				for _, x := range r.lam.taken() {
+					if x.v.ID == id(1) {
+						open = x.v.State == alert.StateNew && (open || !x.follows) // an event that follows is no trigger
 					}
-					if !open {
-						t.Errorf("got events of the states %v, and no trigger after the last resolve", r.states(1))
-					}
-				})
+				}
+				if !open {
+					t.Errorf("got events of the states %v, and no trigger after the last resolve", r.states(1))
+				}
 			})
 		}
 	}

@@ -192,40 +192,38 @@ func TestReconcileHoldsUpNewAlertsForOneQuestionOnly(t *testing.T) {
 		{"they come in many parts", func(q alert.Query) time.Duration { return time.Duration(boolInt(allOpen(q))) * 10 * time.Second }, 150, 0, 13 * time.Second},
 		{"many have vanished", func(q alert.Query) time.Duration { return time.Duration(len(q.IDs)) * 100 * time.Millisecond }, 1000, 300, 13 * time.Second},
 	} {
-		t.Run(c.what, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.ReconcileInterval = 3 * time.Minute })
-				for n := range 400 {
-					r.scom.setAt(n, 0, r.scom.now().Add(-time.Duration(n)*time.Hour), 0)
+		runInBubble(t, c.what, func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.ReconcileInterval = 3 * time.Minute })
+			for n := range 400 {
+				r.scom.setAt(n, 0, r.scom.now().Add(-time.Duration(n)*time.Hour), 0)
+			}
+			r.begin()
+			r.pass(20 * time.Second)
+			r.scom.change(func(s *fakeSCOM) { s.takes = c.takes })
+			r.scom.failOn(alert.FaultTimeout, func(rows []*alert.Alert) bool { return len(rows) > c.most })
+			for n := range c.groomed {
+				r.scom.groom(n)
+			}
+			made := make(map[alert.Version]time.Time)
+			for n := 1000; n < 1600; n++ {
+				made[r.scom.set(n, 255, 0)] = time.Now()
+				r.pass(time.Second)
+			}
+			r.pass(time.Minute)
+			r.end()
+			r.delivered()
+			late, passes := time.Duration(0), 0
+			for _, x := range r.lam.taken() {
+				if at, ok := made[x.v]; ok {
+					late = max(late, x.at.Sub(at))
 				}
-				r.begin()
-				r.pass(20 * time.Second)
-				r.scom.change(func(s *fakeSCOM) { s.takes = c.takes })
-				r.scom.failOn(alert.FaultTimeout, func(rows []*alert.Alert) bool { return len(rows) > c.most })
-				for n := range c.groomed {
-					r.scom.groom(n)
-				}
-				made := make(map[alert.Version]time.Time)
-				for n := 1000; n < 1600; n++ {
-					made[r.scom.set(n, 255, 0)] = time.Now()
-					r.pass(time.Second)
-				}
-				r.pass(time.Minute)
-				r.end()
-				r.delivered()
-				late, passes := time.Duration(0), 0
-				for _, x := range r.lam.taken() {
-					if at, ok := made[x.v]; ok {
-						late = max(late, x.at.Sub(at))
-					}
-				}
-				for _, q := range r.scom.polls {
-					passes += boolInt(allOpen(q))
-				}
-				if late > c.worst || passes < 2 {
-					t.Errorf("a new alert came %v late, want at most %v; %d reads of open alerts", late, c.worst, passes)
-				}
-			})
+			}
+			for _, q := range r.scom.polls {
+				passes += boolInt(allOpen(q))
+			}
+			if late > c.worst || passes < 2 {
+				t.Errorf("a new alert came %v late, want at most %v; %d reads of open alerts", late, c.worst, passes)
+			}
 		})
 	}
 }
@@ -326,34 +324,32 @@ func TestAReconcileNamesAdjacentUnreadableSecondsOnce(t *testing.T) {
 
 func TestAReconcileThatCannotAskByIDIsAWarning(t *testing.T) {
 	for _, class := range []alert.FaultClass{alert.FaultTimeout, alert.FaultTransport} {
-		t.Run(class.String(), func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, nil)
-				for n := range 100 {
-					r.scom.set(n, 0, 0)
+		runInBubble(t, class.String(), func(t *testing.T) {
+			r := newRig(t, nil)
+			for n := range 100 {
+				r.scom.set(n, 0, 0)
+			}
+			r.begin()
+			r.pass(2 * time.Minute)
+			r.scom.setFault(func(q alert.Query) error {
+				if len(q.IDs) > 0 {
+					return faultAll(class)(q)
 				}
-				r.begin()
-				r.pass(2 * time.Minute)
-				r.scom.setFault(func(q alert.Query) error {
-					if len(q.IDs) > 0 {
-						return faultAll(class)(q)
-					}
-					return nil
-				})
-				for n := range 5 {
-					r.scom.groom(n)
-				}
-				r.pass(3 * time.Hour)
-				if s := r.p.Status(); !strings.Contains(strings.Join(s.Warnings, "\n"), "could not be compared") {
-					t.Errorf("after 3 hours without an answer by id: warnings %q", s.Warnings)
-				}
-				r.scom.setFault(nil)
-				r.pass(time.Hour)
-				r.end()
-				if s := r.p.Status(); len(s.Warnings) > 0 || len(r.lam.taken()) != 105 {
-					t.Errorf("once SCOM answers: warnings %q, %d events; want the 5 closes", s.Warnings, len(r.lam.taken()))
-				}
+				return nil
 			})
+			for n := range 5 {
+				r.scom.groom(n)
+			}
+			r.pass(3 * time.Hour)
+			if s := r.p.Status(); !strings.Contains(strings.Join(s.Warnings, "\n"), "could not be compared") {
+				t.Errorf("after 3 hours without an answer by id: warnings %q", s.Warnings)
+			}
+			r.scom.setFault(nil)
+			r.pass(time.Hour)
+			r.end()
+			if s := r.p.Status(); len(s.Warnings) > 0 || len(r.lam.taken()) != 105 {
+				t.Errorf("once SCOM answers: warnings %q, %d events; want the 5 closes", s.Warnings, len(r.lam.taken()))
+			}
 		})
 	}
 }

@@ -236,31 +236,29 @@ func TestAnOwedReconcileSurvivesRestarts(t *testing.T) {
 			}
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-				r.scom.setAt(0, 0, r.scom.now().Add(-48*time.Hour), 0)
-				r.begin()
-				r.pass(5 * time.Second)
-				r.end()
-				owe(r)
-				r.scom.setFault(func(q alert.Query) error {
-					if q.Open && !q.OpenOrChanged {
-						return errors.New("no reconcile")
-					}
-					return nil
-				})
-				r.begin()
-				if r.pass(20 * time.Second); !r.p.Status().Starting {
-					t.Error("the pipeline vouches for the destination before the reconcile")
+		runInBubble(t, name, func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
+			r.scom.setAt(0, 0, r.scom.now().Add(-48*time.Hour), 0)
+			r.begin()
+			r.pass(5 * time.Second)
+			r.end()
+			owe(r)
+			r.scom.setFault(func(q alert.Query) error {
+				if q.Open && !q.OpenOrChanged {
+					return errors.New("no reconcile")
 				}
-				r.scom.setFault(nil)
-				r.restart()
-				r.pass(10 * time.Second)
-				if r.end(); len(r.states(0)) != 2 || !r.state.pos.Started {
-					t.Errorf("got the states %v and %+v", r.states(0), r.state.pos)
-				}
+				return nil
 			})
+			r.begin()
+			if r.pass(20 * time.Second); !r.p.Status().Starting {
+				t.Error("the pipeline vouches for the destination before the reconcile")
+			}
+			r.scom.setFault(nil)
+			r.restart()
+			r.pass(10 * time.Second)
+			if r.end(); len(r.states(0)) != 2 || !r.state.pos.Started {
+				t.Errorf("got the states %v and %+v", r.states(0), r.state.pos)
+			}
 		})
 	}
 }

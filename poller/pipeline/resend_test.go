@@ -73,33 +73,31 @@ func TestAParkedEventIsSentAgain(t *testing.T) {
 		"a slow disk":  {before: func(r *rig, _ alert.Version) { r.state.get(func(s *fakeState) { s.faults = 3 }) }, outcome: ResendDelivered, sent: 1},
 		"a full shelf": {before: func(r *rig, _ alert.Version) { r.state.get(func(s *fakeState) { s.maxPark = 1 }) }, outcome: ResendDelivered, sent: 1},
 	} {
-		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-				v := r.scom.set(1, 0, 0)
-				r.begin()
-				r.pass(time.Minute)
-				key := r.shelve(v, c.shelf)
-				before := r.taken(v) // the fake LAM does not know that it has refused it
-				if c.before != nil {
-					c.before(r, v)
-				}
-				got, err := r.p.Resend(t.Context(), key)
-				if !errors.Is(err, c.err) || got.Outcome != c.outcome {
-					t.Fatalf("got %+v, %v; want outcome %d, %v", got, err, c.outcome, c.err)
-				}
-				if n := r.taken(v) - before; n != c.sent {
-					t.Errorf("sent %d times, want %d", n, c.sent)
-				}
-				e, parked := r.state.ledgerOf().ParkedEntry(key)
-				if parked != (c.stays != "") || e.ResponseText != c.stays {
-					t.Errorf("parked %v with %q, want %q", parked, e.ResponseText, c.stays)
-				}
-				if _, err := r.p.Resend(t.Context(), id(77)); !errors.Is(err, ErrNotParked) && !errors.Is(c.err, ErrDestinationDown) {
-					t.Errorf("of a key that is not there: %v", err)
-				}
-				r.end()
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
+			v := r.scom.set(1, 0, 0)
+			r.begin()
+			r.pass(time.Minute)
+			key := r.shelve(v, c.shelf)
+			before := r.taken(v) // the fake LAM does not know that it has refused it
+			if c.before != nil {
+				c.before(r, v)
+			}
+			got, err := r.p.Resend(t.Context(), key)
+			if !errors.Is(err, c.err) || got.Outcome != c.outcome {
+				t.Fatalf("got %+v, %v; want outcome %d, %v", got, err, c.outcome, c.err)
+			}
+			if n := r.taken(v) - before; n != c.sent {
+				t.Errorf("sent %d times, want %d", n, c.sent)
+			}
+			e, parked := r.state.ledgerOf().ParkedEntry(key)
+			if parked != (c.stays != "") || e.ResponseText != c.stays {
+				t.Errorf("parked %v with %q, want %q", parked, e.ResponseText, c.stays)
+			}
+			if _, err := r.p.Resend(t.Context(), id(77)); !errors.Is(err, ErrNotParked) && !errors.Is(c.err, ErrDestinationDown) {
+				t.Errorf("of a key that is not there: %v", err)
+			}
+			r.end()
 		})
 	}
 }

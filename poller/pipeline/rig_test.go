@@ -168,6 +168,12 @@ func bubble(t *testing.T, f func(t *testing.T)) {
 	synctest.Test(t, f)
 }
 
+// runInBubble runs a subtest in simulated time.
+func runInBubble(t *testing.T, name string, f func(t *testing.T)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) { synctest.Test(t, f) })
+}
+
 // withRareReconciles reads a ReconcileInterval of 0 as "not during this test, unless one is urgent".
 // A reconcile would hide what the polls miss.
 func withRareReconciles(cfg Config) Config {

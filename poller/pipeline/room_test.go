@@ -85,29 +85,27 @@ func TestASliceOfMoreEventsThanThereIsRoomForLosesNone(t *testing.T) {
 
 func TestRandomChangesAndTermsAtAFullMapLoseNothing(t *testing.T) {
 	for seed := range uint64(20) {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				rng := rand.New(rand.NewPCG(seed, seed))
-				r := fullRig(t, func(c *Config) { c.MaxBatchEvents, c.SliceWidth = 3, time.Minute })
-				r.state.get(func(s *fakeState) { s.faults = 3 })
-				for range 150 {
-					state := []uint8{0, 1, alert.StateClosed}[rng.IntN(3)]
-					switch n := rng.IntN(40); {
-					case n == 0:
-						r.end()
-						r.begin()
-					case n < 3:
-						r.scom.set(rng.IntN(50), state, 0)
-					case n < 10:
-						r.scom.set(100+n, state, 0)
-					default:
-						r.setError(100+n, state)
-					}
-					r.pass(time.Duration(rng.IntN(2)*rng.IntN(10_000)) * time.Millisecond)
+		runInBubble(t, fmt.Sprint("seed=", seed), func(t *testing.T) {
+			rng := rand.New(rand.NewPCG(seed, seed))
+			r := fullRig(t, func(c *Config) { c.MaxBatchEvents, c.SliceWidth = 3, time.Minute })
+			r.state.get(func(s *fakeState) { s.faults = 3 })
+			for range 150 {
+				state := []uint8{0, 1, alert.StateClosed}[rng.IntN(3)]
+				switch n := rng.IntN(40); {
+				case n == 0:
+					r.end()
+					r.begin()
+				case n < 3:
+					r.scom.set(rng.IntN(50), state, 0)
+				case n < 10:
+					r.scom.set(100+n, state, 0)
+				default:
+					r.setError(100+n, state)
 				}
-				r.makeRoom()
-				r.end()
-			})
+				r.pass(time.Duration(rng.IntN(2)*rng.IntN(10_000)) * time.Millisecond)
+			}
+			r.makeRoom()
+			r.end()
 		})
 	}
 }

@@ -64,29 +64,27 @@ func TestTheLagIsNotKnownBeforeTheFirstWholeAnswer(t *testing.T) {
 // A term that begins in an outage has no clock of SCOM's, but knows the cursor.
 func TestTheLagGrowsFromTheBeginningOfATermWithoutAnswers(t *testing.T) {
 	for _, skew := range []time.Duration{0, 10 * time.Minute} {
-		t.Run(fmt.Sprint("cursor ahead by ", skew), func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, nil)
-				began := time.Now()
-				r.state.pos = Position{Started: true, Cursor: alert.MillisOf(began.Add(skew))}
-				r.scom.setFault(faultAll(alert.FaultTransport))
-				r.begin()
-				for _, at := range []time.Duration{time.Second, 5 * time.Minute, 20 * time.Minute} {
-					r.pass(time.Until(began.Add(at)))
-					if got, want := r.p.Status().Lag, max(at-skew, 0); got != want {
-						t.Errorf("after %v the lag is %v, want %v", at, got, want)
-					}
+		runInBubble(t, fmt.Sprint("cursor ahead by ", skew), func(t *testing.T) {
+			r := newRig(t, nil)
+			began := time.Now()
+			r.state.pos = Position{Started: true, Cursor: alert.MillisOf(began.Add(skew))}
+			r.scom.setFault(faultAll(alert.FaultTransport))
+			r.begin()
+			for _, at := range []time.Duration{time.Second, 5 * time.Minute, 20 * time.Minute} {
+				r.pass(time.Until(began.Add(at)))
+				if got, want := r.p.Status().Lag, max(at-skew, 0); got != want {
+					t.Errorf("after %v the lag is %v, want %v", at, got, want)
 				}
-				if got := r.state.pos.Cursor; got != alert.MillisOf(began.Add(skew)) {
-					t.Errorf("the estimate moved the cursor to %s", got)
-				}
-				r.scom.setFault(nil)
-				r.pass(10 * time.Minute)
-				if s := r.p.Status(); s.Lag != 0 {
-					t.Errorf("the lag is %v although SCOM was read", s.Lag)
-				}
-				r.end()
-			})
+			}
+			if got := r.state.pos.Cursor; got != alert.MillisOf(began.Add(skew)) {
+				t.Errorf("the estimate moved the cursor to %s", got)
+			}
+			r.scom.setFault(nil)
+			r.pass(10 * time.Minute)
+			if s := r.p.Status(); s.Lag != 0 {
+				t.Errorf("the lag is %v although SCOM was read", s.Lag)
+			}
+			r.end()
 		})
 	}
 }
@@ -103,41 +101,39 @@ func TestAFailedPollWithAnotherConsoleLeftIsNoOutage(t *testing.T) {
 		{"every console", alert.Fault{Class: alert.FaultTransport, AllConsolesFailed: true}, true, true},
 		{"a time-out that halves the slice", alert.Fault{Class: alert.FaultTimeout, AllConsolesFailed: true}, false, true},
 	} {
-		t.Run(c.what, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.LowerBackoff, c.UpperBackoff = 30*time.Second, 30*time.Second })
-				r.begin()
-				r.pass(10 * time.Second)
-				f := c.fault
-				f.Console, f.Err = "scom1", errors.New("switched off")
-				r.scom.setFault(func(alert.Query) error { return &f })
-				failed := time.Now()
-				r.pass(2 * time.Second)
-				s := r.p.Status()
-				if s.LastError == "" || s.Faults.Poll.Error != s.LastError || s.ConsolesDown != c.down || (s.Phase == PhaseSCOMDown) != c.down {
-					t.Errorf("after one failed poll the status says %+v, want down: %v", s, c.down)
-				}
-				if s.Faults.Poll.IsActive() != c.alone {
-					t.Errorf("got %+v, want it active: %v", s.Faults.Poll, c.alone)
-				}
-				r.pass(scomDownDelay)
-				if s := r.p.Status(); !s.ConsolesDown || s.Phase != PhaseSCOMDown {
-					t.Errorf("after %v of failed polls the status says %+v", scomDownDelay, s)
-				}
-				r.wantOwn()             // not yet
-				r.pass(5 * time.Minute) // longer than OutageAlertAfter
-				s = r.p.Status()
-				if since := s.Faults.Poll.Since; since.Before(failed) || since.After(failed.Add(2*time.Second)) || since.Location() != time.UTC {
-					t.Errorf("after six minutes down since %v, want the first failure, at %v", since, failed)
-				}
-				r.wantOwn("scom-outage 5")
-				r.scom.setFault(nil)
-				r.pass(time.Minute)
-				if s := r.p.Status(); s.ConsolesDown || s.Faults.Poll.IsActive() || s.Faults.Poll.Error != "" || s.LastError != "" {
-					t.Errorf("afterwards the status says %+v", s)
-				}
-				r.end()
-			})
+		runInBubble(t, c.what, func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.LowerBackoff, c.UpperBackoff = 30*time.Second, 30*time.Second })
+			r.begin()
+			r.pass(10 * time.Second)
+			f := c.fault
+			f.Console, f.Err = "scom1", errors.New("switched off")
+			r.scom.setFault(func(alert.Query) error { return &f })
+			failed := time.Now()
+			r.pass(2 * time.Second)
+			s := r.p.Status()
+			if s.LastError == "" || s.Faults.Poll.Error != s.LastError || s.ConsolesDown != c.down || (s.Phase == PhaseSCOMDown) != c.down {
+				t.Errorf("after one failed poll the status says %+v, want down: %v", s, c.down)
+			}
+			if s.Faults.Poll.IsActive() != c.alone {
+				t.Errorf("got %+v, want it active: %v", s.Faults.Poll, c.alone)
+			}
+			r.pass(scomDownDelay)
+			if s := r.p.Status(); !s.ConsolesDown || s.Phase != PhaseSCOMDown {
+				t.Errorf("after %v of failed polls the status says %+v", scomDownDelay, s)
+			}
+			r.wantOwn()             // not yet
+			r.pass(5 * time.Minute) // longer than OutageAlertAfter
+			s = r.p.Status()
+			if since := s.Faults.Poll.Since; since.Before(failed) || since.After(failed.Add(2*time.Second)) || since.Location() != time.UTC {
+				t.Errorf("after six minutes down since %v, want the first failure, at %v", since, failed)
+			}
+			r.wantOwn("scom-outage 5")
+			r.scom.setFault(nil)
+			r.pass(time.Minute)
+			if s := r.p.Status(); s.ConsolesDown || s.Faults.Poll.IsActive() || s.Faults.Poll.Error != "" || s.LastError != "" {
+				t.Errorf("afterwards the status says %+v", s)
+			}
+			r.end()
 		})
 	}
 }
@@ -223,23 +219,21 @@ func TestLatenessNamesItsLikelyCause(t *testing.T) {
 		{"every row by 80 s", 80 * time.Second, func(int) time.Duration { return 0 }, true, true},
 		{"every row by 10 min", 10 * time.Minute, func(int) time.Duration { return 0 }, true, true},
 	} {
-		t.Run(c.what, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-				r.scom.ahead = c.ahead
-				r.begin()
-				r.pass(10 * time.Second)
-				for n := range 200 {
-					r.scom.set(n, 0, c.late(n))
-					r.pass(time.Second)
-				}
-				r.pass(2 * time.Minute)
-				got := strings.Join(r.p.Status().Warnings, "\n")
-				if strings.Contains(got, "raise OverlapSeconds") != c.warn || strings.Contains(got, "clock may be ahead of the database's") != c.clock {
-					t.Errorf("warnings %q, want one: %v, which names the clock: %v", got, c.warn, c.clock)
-				}
-				r.end()
-			})
+		runInBubble(t, c.what, func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
+			r.scom.ahead = c.ahead
+			r.begin()
+			r.pass(10 * time.Second)
+			for n := range 200 {
+				r.scom.set(n, 0, c.late(n))
+				r.pass(time.Second)
+			}
+			r.pass(2 * time.Minute)
+			got := strings.Join(r.p.Status().Warnings, "\n")
+			if strings.Contains(got, "raise OverlapSeconds") != c.warn || strings.Contains(got, "clock may be ahead of the database's") != c.clock {
+				t.Errorf("warnings %q, want one: %v, which names the clock: %v", got, c.warn, c.clock)
+			}
+			r.end()
 		})
 	}
 }
@@ -256,29 +250,27 @@ func TestLatenessIsSCOMsAndNotOurs(t *testing.T) {
 		{"a late commit", 0, 30 * time.Second, 25 * time.Second, 31 * time.Second},
 		{"in time", 0, 0, 0, time.Second},
 	} {
-		t.Run(c.what, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-				r.begin()
-				r.pass(10 * time.Second)
-				r.scom.set(1, 0, 0)
-				r.pass(10 * time.Second)
-				if c.outage > 0 {
-					r.scom.setFault(faultAll(alert.FaultTransport))
-				}
-				for n := range 20 {
-					r.scom.set(2+n, 0, c.late)
-					r.pass(time.Second)
-				}
-				r.pass(c.outage)
-				r.scom.setFault(nil)
-				r.pass(5 * time.Minute)
-				if got := r.p.Status().Lateness; got < c.least || got > c.most {
-					t.Errorf("lateness %v, want %v to %v", got, c.least, c.most)
-				}
-				r.end()
-				r.delivered()
-			})
+		runInBubble(t, c.what, func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
+			r.begin()
+			r.pass(10 * time.Second)
+			r.scom.set(1, 0, 0)
+			r.pass(10 * time.Second)
+			if c.outage > 0 {
+				r.scom.setFault(faultAll(alert.FaultTransport))
+			}
+			for n := range 20 {
+				r.scom.set(2+n, 0, c.late)
+				r.pass(time.Second)
+			}
+			r.pass(c.outage)
+			r.scom.setFault(nil)
+			r.pass(5 * time.Minute)
+			if got := r.p.Status().Lateness; got < c.least || got > c.most {
+				t.Errorf("lateness %v, want %v to %v", got, c.least, c.most)
+			}
+			r.end()
+			r.delivered()
 		})
 	}
 }
@@ -301,49 +293,45 @@ func TestAClockThatGoesWrongLaterIsNamed(t *testing.T) {
 func TestOnlyAPayloadThatDoesNotFitIsCut(t *testing.T) {
 	big, small := []byte(strings.Repeat("x", 1000)), []byte(strings.Repeat("y", 100))
 	rows := []alert.Row{{ID: id(78), Raw: small, Err: errors.New("no time")}, {ID: id(77), Raw: big, Err: errors.New("no time")}}
-	t.Run("too large", func(t *testing.T) {
-		bubble(t, func(t *testing.T) {
-			r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-			r.state.largest, r.scom.broken = 300, rows
-			r.begin()
-			r.pass(time.Minute)
-			r.end()
-			got := map[alert.ID]int{}
-			for _, p := range r.state.parked {
-				got[p.Version.ID] = len(p.Payload)
-			}
-			if len(got) != 2 || got[id(77)] != 250 || got[id(78)] != 100 {
-				t.Errorf("payloads %v, want the large one halved twice and the small one whole", got)
-			}
-		})
+	runInBubble(t, "too large", func(t *testing.T) {
+		r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
+		r.state.largest, r.scom.broken = 300, rows
+		r.begin()
+		r.pass(time.Minute)
+		r.end()
+		got := map[alert.ID]int{}
+		for _, p := range r.state.parked {
+			got[p.Version.ID] = len(p.Payload)
+		}
+		if len(got) != 2 || got[id(77)] != 250 || got[id(78)] != 100 {
+			t.Errorf("payloads %v, want the large one halved twice and the small one whole", got)
+		}
 	})
-	t.Run("another error", func(t *testing.T) {
-		bubble(t, func(t *testing.T) {
-			r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-			r.begin()
-			r.pass(10 * time.Second)
-			r.state.get(func(s *fakeState) { s.faults = 30 })
-			r.scom.mu.Lock()
-			r.scom.broken = rows
-			r.scom.mu.Unlock()
-			r.pass(20 * time.Second)
-			if s := r.p.Status(); !strings.Contains(s.LastError, "does not record") {
-				t.Errorf("the status says %q", s.LastError)
+	runInBubble(t, "another error", func(t *testing.T) {
+		r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
+		r.begin()
+		r.pass(10 * time.Second)
+		r.state.get(func(s *fakeState) { s.faults = 30 })
+		r.scom.mu.Lock()
+		r.scom.broken = rows
+		r.scom.mu.Unlock()
+		r.pass(20 * time.Second)
+		if s := r.p.Status(); !strings.Contains(s.LastError, "does not record") {
+			t.Errorf("the status says %q", s.LastError)
+		}
+		r.pass(time.Minute)
+		if s := r.p.Status(); s.LastError != "" {
+			t.Errorf("afterwards the status says %q", s.LastError)
+		}
+		r.end()
+		for _, p := range r.state.parked {
+			if want := len(big); p.Version.ID == id(77) && len(p.Payload) != want {
+				t.Errorf("%d bytes are left of %d", len(p.Payload), want)
 			}
-			r.pass(time.Minute)
-			if s := r.p.Status(); s.LastError != "" {
-				t.Errorf("afterwards the status says %q", s.LastError)
-			}
-			r.end()
-			for _, p := range r.state.parked {
-				if want := len(big); p.Version.ID == id(77) && len(p.Payload) != want {
-					t.Errorf("%d bytes are left of %d", len(p.Payload), want)
-				}
-			}
-			if len(r.state.parked) != 2 || r.state.tried < 30 {
-				t.Errorf("%d parked after %d tries", len(r.state.parked), r.state.tried)
-			}
-		})
+		}
+		if len(r.state.parked) != 2 || r.state.tried < 30 {
+			t.Errorf("%d parked after %d tries", len(r.state.parked), r.state.tried)
+		}
 	})
 }
 

@@ -50,27 +50,25 @@ func TestADestinationAsksIfMostOfItsAlertsVanish(t *testing.T) {
 
 func TestAConfirmationCoversOnlyTheAlertsThatWereCounted(t *testing.T) {
 	for name, counted := range map[string]int{"none": 0, "some": 30, "more than a pass asks for": maxAbsentPerPass + 300} {
-		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t, nil)
-				all := counted + 200
-				r.setRange(0, all, 0)
-				r.begin()
-				r.pass(5 * time.Minute)
-				for n := range counted {
-					r.scom.groom(n)
-				}
-				r.pass(time.Hour)
-				for n := range 100 {
-					r.scom.groom(counted + n)
-				}
-				r.p.ConfirmVanished()
-				r.pass(time.Hour)
-				if closed, s := len(r.lam.taken())-all, r.p.Status(); closed != counted || s.Vanished != 100 || s.VanishedConfirmed != 0 {
-					t.Errorf("got %d closed, %d waiting and %d confirmed; want %d, 100 and 0", closed, s.Vanished, s.VanishedConfirmed, counted)
-				}
-				r.end()
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			r := newRig(t, nil)
+			all := counted + 200
+			r.setRange(0, all, 0)
+			r.begin()
+			r.pass(5 * time.Minute)
+			for n := range counted {
+				r.scom.groom(n)
+			}
+			r.pass(time.Hour)
+			for n := range 100 {
+				r.scom.groom(counted + n)
+			}
+			r.p.ConfirmVanished()
+			r.pass(time.Hour)
+			if closed, s := len(r.lam.taken())-all, r.p.Status(); closed != counted || s.Vanished != 100 || s.VanishedConfirmed != 0 {
+				t.Errorf("got %d closed, %d waiting and %d confirmed; want %d, 100 and 0", closed, s.Vanished, s.VanishedConfirmed, counted)
+			}
+			r.end()
 		})
 	}
 }

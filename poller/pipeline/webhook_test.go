@@ -104,25 +104,23 @@ func (h *tickets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // withTickets runs f for both forms of a request, with the real publisher. f begins the term.
 func withTickets(t *testing.T, name string, f func(r *rig, h *tickets)) {
 	for body, batch := range map[publisher.BodyFormat]int{publisher.BodyObject: 10, publisher.BodyList: 500} {
-		t.Run(name+" "+string(body), func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				h, network := &tickets{open: map[string]bool{}, bad: map[string]int{}}, pipenet.New()
-				l, _ := network.Listen("hook:80")
-				server := &http.Server{Handler: h}
-				go server.Serve(l)
-				defer server.Close()
-				h.dest, _ = publisher.New(publisher.Config{
-					Kind: publisher.Webhook{Body: body}, Endpoints: []publisher.EndpointConfig{{Name: "hook", URL: "http://hook"}}, Dial: network.Dialer("node"),
-				}, hclog.NewNullLogger(), publisher.NewMetrics(prometheus.NewRegistry()))
-				defer h.dest.Close()
-				r := newRig(t, func(c *Config) { c.LifeCycle.NoTestEvents, c.MaxBatchEvents, c.ReconcileInterval = true, batch, 0 })
-				r.sink, r.real = h.dest, &ticketEncoder{}
-				f(r, h)
-				r.end()
-				if h.tests > 0 && r.cfg.LifeCycle.NoTestEvents {
-					t.Errorf("got %d test events, want none", h.tests)
-				}
-			})
+		runInBubble(t, name+" "+string(body), func(t *testing.T) {
+			h, network := &tickets{open: map[string]bool{}, bad: map[string]int{}}, pipenet.New()
+			l, _ := network.Listen("hook:80")
+			server := &http.Server{Handler: h}
+			go server.Serve(l)
+			defer server.Close()
+			h.dest, _ = publisher.New(publisher.Config{
+				Kind: publisher.Webhook{Body: body}, Endpoints: []publisher.EndpointConfig{{Name: "hook", URL: "http://hook"}}, Dial: network.Dialer("node"),
+			}, hclog.NewNullLogger(), publisher.NewMetrics(prometheus.NewRegistry()))
+			defer h.dest.Close()
+			r := newRig(t, func(c *Config) { c.LifeCycle.NoTestEvents, c.MaxBatchEvents, c.ReconcileInterval = true, batch, 0 })
+			r.sink, r.real = h.dest, &ticketEncoder{}
+			f(r, h)
+			r.end()
+			if h.tests > 0 && r.cfg.LifeCycle.NoTestEvents {
+				t.Errorf("got %d test events, want none", h.tests)
+			}
 		})
 	}
 }

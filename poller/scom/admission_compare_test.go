@@ -12,40 +12,38 @@ import (
 // Each poll needs a log-on here, so any pause of the shared account would fail one.
 func TestAStandbyThatRefusesTheAccountDoesNotStopTheConsoleInUse(t *testing.T) {
 	for name, ntlm := range map[string]*scomtest.NTLMOptions{"network": nil, "windows": {EachRequest: true}} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{NTLM: ntlm}, {NTLM: ntlm}}, func(c *Config) {
-					c.OpenAlerts = func(int) []alert.ID { return nil }
-					if ntlm != nil {
-						windowsAuth(c)
-					}
-				})
-				w.group.Raise(scomtest.Alert{Name: "a"})
-				// A copy of the group, with the same alert, has its own passwords.
-				w.consoles[1].Close()
-				other := scomtest.New(scomtest.Options{})
-				other.Raise(scomtest.Alert{Name: "a"})
-				w.serve("c2", other.Console(scomtest.ConsoleOptions{NTLM: ntlm}))
-				user := scomtest.DefaultAccount.User
-				other.SetPassword(user, "another")
-				work := func(d time.Duration) {
-					for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(time.Minute) {
-						w.consoles[0].SetFaults(scomtest.Faults{SessionGone: true, Path: "data/alert"})
-						w.mustPoll()
-					}
-				}
-
-				work(time.Hour)
-				if n, s := other.BadLogons(user), w.client.Status()[1]; n > 5 || s.State != StateFailing || !s.Cause.MayLockAccount() {
-					t.Errorf("%d refused log-ons in an hour, want at most five; the standby is %+v", n, s)
-				}
-
-				other.SetPassword(user, scomtest.DefaultAccount.Password)
-				work(45 * time.Minute)
-				if s := w.client.Status()[1]; s.State != StateReachable {
-					t.Errorf("once it accepts the account, the standby is %+v", s)
+		runInBubble(t, name, func(t *testing.T) {
+			w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{NTLM: ntlm}, {NTLM: ntlm}}, func(c *Config) {
+				c.OpenAlerts = func(int) []alert.ID { return nil }
+				if ntlm != nil {
+					windowsAuth(c)
 				}
 			})
+			w.group.Raise(scomtest.Alert{Name: "a"})
+			// A copy of the group, with the same alert, has its own passwords.
+			w.consoles[1].Close()
+			other := scomtest.New(scomtest.Options{})
+			other.Raise(scomtest.Alert{Name: "a"})
+			w.serve("c2", other.Console(scomtest.ConsoleOptions{NTLM: ntlm}))
+			user := scomtest.DefaultAccount.User
+			other.SetPassword(user, "another")
+			work := func(d time.Duration) {
+				for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(time.Minute) {
+					w.consoles[0].SetFaults(scomtest.Faults{SessionGone: true, Path: "data/alert"})
+					w.mustPoll()
+				}
+			}
+
+			work(time.Hour)
+			if n, s := other.BadLogons(user), w.client.Status()[1]; n > 5 || s.State != StateFailing || !s.Cause.MayLockAccount() {
+				t.Errorf("%d refused log-ons in an hour, want at most five; the standby is %+v", n, s)
+			}
+
+			other.SetPassword(user, scomtest.DefaultAccount.Password)
+			work(45 * time.Minute)
+			if s := w.client.Status()[1]; s.State != StateReachable {
+				t.Errorf("once it accepts the account, the standby is %+v", s)
+			}
 		})
 	}
 }

@@ -110,6 +110,18 @@ const testID = "d3144ac9-4316-45ce-94b9-f50936219e24"
 
 var single = []scomtest.ConsoleOptions{{}}
 
+// withOneConsole runs f in simulated time, with one healthy console and the client's defaults.
+func withOneConsole(t *testing.T, f func(t *testing.T, w *world)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) { f(t, newWorld(t, scomtest.Options{}, single, nil)) })
+}
+
+// runInBubble runs a subtest in simulated time.
+func runInBubble(t *testing.T, name string, f func(t *testing.T)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) { synctest.Test(t, f) })
+}
+
 func TestPollReadsEveryVersionAndShapeOfSCOM(t *testing.T) {
 	for _, version := range []string{"1801", "1807", "2019", "2019UR1", "2022", "2025"} {
 		for name, shape := range map[string]scomtest.Shape{
@@ -120,12 +132,10 @@ func TestPollReadsEveryVersionAndShapeOfSCOM(t *testing.T) {
 			"local time":      {LocalOffset: 2 * time.Hour, Dates: scomtest.DatesNoZone},
 			"one column list": {},
 		} {
-			t.Run(version+" "+name, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					w := newWorld(t, scomtest.Options{Version: version, Shape: shape}, []scomtest.ConsoleOptions{{NoColumnList: name == "one column list", Gzip: version == "2022"}}, nil)
-					w.group.Populate(60, time.Hour)
-					compare(t, w)
-				})
+			runInBubble(t, version+" "+name, func(t *testing.T) {
+				w := newWorld(t, scomtest.Options{Version: version, Shape: shape}, []scomtest.ConsoleOptions{{NoColumnList: name == "one column list", Gzip: version == "2022"}}, nil)
+				w.group.Populate(60, time.Hour)
+				compare(t, w)
 			})
 		}
 	}
@@ -229,8 +239,7 @@ func TestBrokenRowsAreDeliveredAsSuch(t *testing.T) {
 }
 
 func TestServerDateIsTheConsolesClock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		for _, off := range []time.Duration{0, 10 * time.Minute, -10 * time.Minute} {
 			w.consoles[0].SetFaults(scomtest.Faults{ClockOffset: off})
 			_, answer := w.mustPoll()

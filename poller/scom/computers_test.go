@@ -231,27 +231,25 @@ func TestASlowListOfComputersDoesNotHoldUpTheLogonsOfPolls(t *testing.T) {
 		"its logon is slow":                    {slowPath: "authenticationMode", maxDelay: time.Minute},
 		"only the list can prove the password": {modeForm: "anonymous", slowPath: scomtest.ComputersPath, maxDelay: time.Minute},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				console := scomtest.ConsoleOptions{NTLM: &scomtest.NTLMOptions{EachRequest: true}, ModeForm: c.modeForm}
-				w := newWorld(t, withPrinters(), []scomtest.ConsoleOptions{console}, windowsAuth)
-				w.wantComputers("", everyComputer)
-				w.consoles[0].SetFaults(scomtest.Faults{Path: c.slowPath, Latency: 4 * time.Minute})
-				listErr := make(chan error)
-				go func() {
-					_, err := w.client.Computers(t.Context(), "")
-					listErr <- err
-				}()
-				synctest.Wait()
+		runInBubble(t, name, func(t *testing.T) {
+			console := scomtest.ConsoleOptions{NTLM: &scomtest.NTLMOptions{EachRequest: true}, ModeForm: c.modeForm}
+			w := newWorld(t, withPrinters(), []scomtest.ConsoleOptions{console}, windowsAuth)
+			w.wantComputers("", everyComputer)
+			w.consoles[0].SetFaults(scomtest.Faults{Path: c.slowPath, Latency: 4 * time.Minute})
+			listErr := make(chan error)
+			go func() {
+				_, err := w.client.Computers(t.Context(), "")
+				listErr <- err
+			}()
+			synctest.Wait()
 
-				began := time.Now()
-				if _, _, err := w.poll(alert.Query{Open: true}); err != nil || time.Since(began) > c.maxDelay {
-					t.Errorf("the poll: got %v after %v", err, time.Since(began))
-				}
-				if err := <-listErr; (err == nil) != c.isListed {
-					t.Errorf("the list: got %v", err)
-				}
-			})
+			began := time.Now()
+			if _, _, err := w.poll(alert.Query{Open: true}); err != nil || time.Since(began) > c.maxDelay {
+				t.Errorf("the poll: got %v after %v", err, time.Since(began))
+			}
+			if err := <-listErr; (err == nil) != c.isListed {
+				t.Errorf("the list: got %v", err)
+			}
 		})
 	}
 }

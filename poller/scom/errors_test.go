@@ -86,8 +86,7 @@ func TestLackOfPermissionIsARefusedPasswordOnlyAtALogOn(t *testing.T) {
 }
 
 func TestTryEndsTheWaitAfterUnknownErrors(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.mustPoll()
 		w.consoles[0].DropSessions()
 		w.consoles[0].SetFaults(scomtest.Faults{Path: "authenticate", Status: 500, Count: 1})
@@ -100,8 +99,7 @@ func TestTryEndsTheWaitAfterUnknownErrors(t *testing.T) {
 }
 
 func TestADisconnectedSessionIsReplacedSoonAfterAFailedLogOn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.mustPoll()
 		w.consoles[0].BreakSessions(500, "The client has been disconnected from the server.")
 		w.consoles[0].SetFaults(scomtest.Faults{Path: "authenticate", Throws: "UnknownServiceException", Count: 1})
@@ -118,8 +116,7 @@ func TestADeadSessionIsReplacedSoonAfterALongOutage(t *testing.T) {
 		"UnknownDatabaseException": func(w *world) { time.Sleep(15 * time.Second) },
 		"UnknownServiceException":  func(w *world) { w.client.RetryNow(false) },
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t, scomtest.Options{}, single, nil)
+		withOneConsole(t, func(t *testing.T, w *world) {
 			w.mustPoll()
 			w.consoles[0].SetFaults(scomtest.Faults{Path: "data/alert", Throws: thrown})
 			for range 40 {

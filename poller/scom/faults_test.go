@@ -43,39 +43,37 @@ func TestFaultsOfASingleConsole(t *testing.T) {
 		{"cut as if whole", scomtest.Faults{CutAfterBytes: 20000, CutCleanly: true, Path: "data/alert"}, alert.FaultResponse, alert.CauseBadResponse,
 			"the response was cut after 20000 bytes", 0},
 	} {
-		t.Run(c.what, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, scomtest.Options{}, single, nil)
-				w.group.Populate(100, time.Hour)
-				w.consoles[0].SetFaults(c.faults)
-				for i := range 4 {
-					start := time.Now()
-					f := w.mustFail(c.class)
-					if !strings.Contains(f.Error(), c.says) || f.Cause != c.cause || !f.AllConsolesFailed || f.Console != "c1" || f.RetryAfter != 0 {
-						t.Errorf("got %+v: %v, want one for all consoles, with cause %q, that says %q", f, f, c.cause, c.says)
-					}
-					want := c.took
-					if strings.HasPrefix(c.faults.Path, "data/") && want > 0 && i%2 == 0 { // two timeouts lead to a new log-on
-						want += featureProbeTimeout // the log-on's question about details hangs, too
-					}
-					if got := time.Since(start); got != want {
-						t.Errorf("it took %v, want %v", got, want)
-					}
+		runInBubble(t, c.what, func(t *testing.T) {
+			w := newWorld(t, scomtest.Options{}, single, nil)
+			w.group.Populate(100, time.Hour)
+			w.consoles[0].SetFaults(c.faults)
+			for i := range 4 {
+				start := time.Now()
+				f := w.mustFail(c.class)
+				if !strings.Contains(f.Error(), c.says) || f.Cause != c.cause || !f.AllConsolesFailed || f.Console != "c1" || f.RetryAfter != 0 {
+					t.Errorf("got %+v: %v, want one for all consoles, with cause %q, that says %q", f, f, c.cause, c.says)
 				}
-				if s := w.client.Status()[0]; s.State != StateFailing || !strings.Contains(s.LastError, c.says) {
-					t.Errorf("status is %+v", s)
+				want := c.took
+				if strings.HasPrefix(c.faults.Path, "data/") && want > 0 && i%2 == 0 { // two timeouts lead to a new log-on
+					want += featureProbeTimeout // the log-on's question about details hangs, too
 				}
-				w.consoles[0].Heal()
-				if rows, _ := w.mustPoll(); len(rows) != 100 {
-					t.Errorf("after healing: got %d rows", len(rows))
+				if got := time.Since(start); got != want {
+					t.Errorf("it took %v, want %v", got, want)
 				}
-				if s := w.client.Status()[0]; s.State != StateOK || !s.LastOK.Equal(time.Now()) {
-					t.Errorf("status after healing is %+v", s)
-				}
-				if got := w.group.BadLogons(`CONTOSO\svc-moogsoft`); got != 0 {
-					t.Errorf("%d bad log-ons", got)
-				}
-			})
+			}
+			if s := w.client.Status()[0]; s.State != StateFailing || !strings.Contains(s.LastError, c.says) {
+				t.Errorf("status is %+v", s)
+			}
+			w.consoles[0].Heal()
+			if rows, _ := w.mustPoll(); len(rows) != 100 {
+				t.Errorf("after healing: got %d rows", len(rows))
+			}
+			if s := w.client.Status()[0]; s.State != StateOK || !s.LastOK.Equal(time.Now()) {
+				t.Errorf("status after healing is %+v", s)
+			}
+			if got := w.group.BadLogons(`CONTOSO\svc-moogsoft`); got != 0 {
+				t.Errorf("%d bad log-ons", got)
+			}
 		})
 	}
 }
@@ -94,8 +92,7 @@ func TestAnUnknownNameIsNamed(t *testing.T) {
 }
 
 func TestUnreachableConsoleTimesOutAfterConnectTimeout(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.net.Cut("connector", "c1")
 		start := time.Now()
 		f := w.mustFail(alert.FaultTimeout)
@@ -108,8 +105,7 @@ func TestUnreachableConsoleTimesOutAfterConnectTimeout(t *testing.T) {
 }
 
 func TestASlowAnswerIsDatedWhenItsRowsWereRead(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.consoles[0].SetFaults(scomtest.Faults{DelayAfterRead: 50 * time.Second, Path: "data/alert"})
 		_, answer, err := w.poll(alert.Query{})
 		read := alert.MillisOf(time.Now().Add(-50 * time.Second))
@@ -124,8 +120,7 @@ func TestASlowAnswerIsDatedWhenItsRowsWereRead(t *testing.T) {
 
 // What the consumer of the rows takes for itself must not count against the console.
 func TestSlowConsumerIsNotTheConsolesFault(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.group.Populate(300, time.Hour)
 		n := 0
 		answer, err := w.client.Poll(t.Context(), alert.Query{}, func(alert.Row) error {
@@ -141,8 +136,7 @@ func TestSlowConsumerIsNotTheConsolesFault(t *testing.T) {
 }
 
 func TestTricklingAnswerIsReadToItsEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.group.Populate(100, time.Hour)
 		w.consoles[0].SetFaults(scomtest.Faults{BytesPerSecond: 500, Path: "data/alert"})
 		if rows, answer := w.mustPoll(); len(rows) != 100 || answer.Duration < time.Minute {
@@ -152,8 +146,7 @@ func TestTricklingAnswerIsReadToItsEnd(t *testing.T) {
 }
 
 func TestAnAnswerOfAFewBytesASecondTimesOut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.group.Populate(10, time.Hour)
 		w.mustPoll()
 		w.consoles[0].SetFaults(scomtest.Faults{BytesPerSecond: 10, Path: "data/alert"})
@@ -162,8 +155,7 @@ func TestAnAnswerOfAFewBytesASecondTimesOut(t *testing.T) {
 }
 
 func TestCancelledPollIsNobodysFault(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		for _, path := range []string{"authenticate", "data/alert"} {
 			w.consoles[0].SetFaults(scomtest.Faults{Hang: true, Path: path})
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -183,8 +175,7 @@ func TestCancelledPollIsNobodysFault(t *testing.T) {
 }
 
 func TestCallbacksErrorComesBackAsItIs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.group.Populate(100, time.Hour)
 		stop := errors.New("stop")
 		if _, err := w.client.Poll(t.Context(), alert.Query{}, func(alert.Row) error { return stop }); !errors.Is(err, stop) {

@@ -38,28 +38,26 @@ func TestTheFirstAnswerCounts(t *testing.T) {
 		"the second is down":       {first: after(45), second: scomtest.Faults{Status: 503}, answers: "c1", took: 45 * time.Second, failing: "c2"},
 		"both begin in one moment": {first: after(22), second: after(12), took: 22 * time.Second},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := twoConsoles(t, scomtest.ConsoleOptions{})
-				w.consoles[0].SetFaults(c.first)
-				w.consoles[1].SetFaults(c.second)
-				began, rows := time.Now(), 0
-				answer, err := w.client.Poll(t.Context(), alert.Query{}, func(alert.Row) error {
-					rows++
-					return nil
-				})
-				if took := time.Since(began); err != nil || rows != 1 || took != c.took {
-					t.Fatalf("got %d rows after %v (%v), want 1 after %v", rows, took, err, c.took)
-				}
-				if answer.Console != w.inUse() || c.answers != "" && answer.Console != c.answers {
-					t.Errorf("%s answered and %s is in use, want %s", answer.Console, w.inUse(), c.answers)
-				}
-				for _, s := range w.client.Status() {
-					if (s.State == StateFailing) != (s.Name == c.failing) {
-						t.Errorf("%s is %s", s.Name, s.State)
-					}
-				}
+		runInBubble(t, name, func(t *testing.T) {
+			w := twoConsoles(t, scomtest.ConsoleOptions{})
+			w.consoles[0].SetFaults(c.first)
+			w.consoles[1].SetFaults(c.second)
+			began, rows := time.Now(), 0
+			answer, err := w.client.Poll(t.Context(), alert.Query{}, func(alert.Row) error {
+				rows++
+				return nil
 			})
+			if took := time.Since(began); err != nil || rows != 1 || took != c.took {
+				t.Fatalf("got %d rows after %v (%v), want 1 after %v", rows, took, err, c.took)
+			}
+			if answer.Console != w.inUse() || c.answers != "" && answer.Console != c.answers {
+				t.Errorf("%s answered and %s is in use, want %s", answer.Console, w.inUse(), c.answers)
+			}
+			for _, s := range w.client.Status() {
+				if (s.State == StateFailing) != (s.Name == c.failing) {
+					t.Errorf("%s is %s", s.Name, s.State)
+				}
+			}
 		})
 	}
 }
@@ -117,27 +115,25 @@ func TestAStandbyThatFailsLaterIsShownWithoutLogOns(t *testing.T) {
 		"503, with NTLM":    {fault: scomtest.Faults{Status: 503}, console: wrongPasswords["by IIS"]},
 		"its service stops": {fault: scomtest.Faults{ServiceDown: true}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := loggedOnWorld(t, scomtest.Options{}, 2, c.console, func(cfg *Config) { cfg.OpenAlerts = func(int) []alert.ID { return nil } })
-				logOns := func() int { return w.consoles[1].Counters().Logons + w.consoles[1].Counters().Handshakes }
-				w.keepPolling(time.Minute, 10*time.Second)
-				before := logOns()
-				w.keepPolling(30*time.Minute, 10*time.Second)
-				w.consoles[1].SetFaults(c.fault)
-				w.keepPolling(10*time.Minute, 10*time.Second)
-				if s := w.client.Status()[1]; s.State != StateFailing {
-					t.Errorf("after ten minutes the standby is %s", s.State)
-				}
-				w.consoles[1].Heal()
-				w.keepPolling(2*time.Minute, 10*time.Second)
-				if s := w.client.Status()[1]; s.State != StateReachable {
-					t.Errorf("after the repair the standby is %s", s.State)
-				}
-				if n := logOns() - before; n > 0 && !c.fault.ServiceDown { // that fault puts the session in doubt
-					t.Errorf("%d more log-ons at the standby", n)
-				}
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			w := loggedOnWorld(t, scomtest.Options{}, 2, c.console, func(cfg *Config) { cfg.OpenAlerts = func(int) []alert.ID { return nil } })
+			logOns := func() int { return w.consoles[1].Counters().Logons + w.consoles[1].Counters().Handshakes }
+			w.keepPolling(time.Minute, 10*time.Second)
+			before := logOns()
+			w.keepPolling(30*time.Minute, 10*time.Second)
+			w.consoles[1].SetFaults(c.fault)
+			w.keepPolling(10*time.Minute, 10*time.Second)
+			if s := w.client.Status()[1]; s.State != StateFailing {
+				t.Errorf("after ten minutes the standby is %s", s.State)
+			}
+			w.consoles[1].Heal()
+			w.keepPolling(2*time.Minute, 10*time.Second)
+			if s := w.client.Status()[1]; s.State != StateReachable {
+				t.Errorf("after the repair the standby is %s", s.State)
+			}
+			if n := logOns() - before; n > 0 && !c.fault.ServiceDown { // that fault puts the session in doubt
+				t.Errorf("%d more log-ons at the standby", n)
+			}
 		})
 	}
 }
@@ -170,31 +166,29 @@ func TestALateQueryForWatchersGoesToTheStandbyOnceAndJudgesNoConsole(t *testing.
 		"the first hangs":       {first: scomtest.Faults{Hang: true}, took: 10 * time.Second},
 		"the second rejects it": {first: scomtest.Faults{Latency: 45 * time.Second}, second: scomtest.Faults{Status: 500}, took: 45 * time.Second},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := twoConsoles(t, scomtest.ConsoleOptions{})
-				w.consoles[0].SetFaults(c.first)
-				w.consoles[1].SetFaults(c.second)
-				began := time.Now()
-				_, err := w.client.Poll(t.Context(), alert.Query{Watchers: true}, skipRow)
-				if took := time.Since(began); err != nil || took != c.took {
-					t.Fatalf("got %v after %v, want an answer after %v", err, took, c.took)
+		runInBubble(t, name, func(t *testing.T) {
+			w := twoConsoles(t, scomtest.ConsoleOptions{})
+			w.consoles[0].SetFaults(c.first)
+			w.consoles[1].SetFaults(c.second)
+			began := time.Now()
+			_, err := w.client.Poll(t.Context(), alert.Query{Watchers: true}, skipRow)
+			if took := time.Since(began); err != nil || took != c.took {
+				t.Fatalf("got %v after %v, want an answer after %v", err, took, c.took)
+			}
+			for _, s := range w.client.Status() {
+				if s.State != StateOK || s.InUse != (s.Name == "c1") {
+					t.Errorf("%s is %s, in use: %v", s.Name, s.State, s.InUse)
 				}
-				for _, s := range w.client.Status() {
-					if s.State != StateOK || s.InUse != (s.Name == "c1") {
-						t.Errorf("%s is %s, in use: %v", s.Name, s.State, s.InUse)
-					}
-				}
+			}
 
-				w.consoles[0].SetFaults(scomtest.Faults{Latency: 45 * time.Second})
-				before := w.consoles[1].Counters().Bytes
-				if _, err := w.client.Poll(t.Context(), alert.Query{Watchers: true}, skipRow); err != nil {
-					t.Fatal(err)
-				}
-				if w.consoles[1].Counters().Bytes != before {
-					t.Error("the standby also got the next slow query")
-				}
-			})
+			w.consoles[0].SetFaults(scomtest.Faults{Latency: 45 * time.Second})
+			before := w.consoles[1].Counters().Bytes
+			if _, err := w.client.Poll(t.Context(), alert.Query{Watchers: true}, skipRow); err != nil {
+				t.Fatal(err)
+			}
+			if w.consoles[1].Counters().Bytes != before {
+				t.Error("the standby also got the next slow query")
+			}
 		})
 	}
 }

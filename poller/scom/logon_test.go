@@ -32,8 +32,7 @@ func TestLostSessionIsRenewedWithinThePoll(t *testing.T) {
 }
 
 func TestSessionThatIsNeverGoodEnoughFailsAfterOneNewLogOn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.consoles[0].SetFaults(scomtest.Faults{Status: 403, Path: "data/alert"})
 		f := w.mustFail(alert.FaultAuth)
 		if got := w.consoles[0].Counters(); got.Logons != 2 || got.Requests["data/alert"] != 2 {
@@ -48,8 +47,7 @@ func TestSessionThatIsNeverGoodEnoughFailsAfterOneNewLogOn(t *testing.T) {
 }
 
 func TestConcurrentPollsWithAWrongPasswordCostOneLogOn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.group.SetPassword(`CONTOSO\svc-moogsoft`, "changed")
 		var wg sync.WaitGroup
 		for range 8 {
@@ -93,8 +91,7 @@ func TestAnotherAccountIsUsedWhileOneIsLeftAlone(t *testing.T) {
 }
 
 func TestConcurrentPollsShareOneLogOn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.consoles[0].SetFaults(scomtest.Faults{Latency: time.Second})
 		for range 2 {
 			var wg sync.WaitGroup
@@ -117,8 +114,7 @@ func TestConcurrentPollsShareOneLogOn(t *testing.T) {
 // Refusals by sessions that may not read alerts either, or with another fault in between, do not count.
 func TestRefusalsInDoubtDoNotAddUp(t *testing.T) {
 	for _, between := range []scomtest.Faults{{Status: 403}, {Status: 503, Path: "managementgroup"}, {Status: 500, Path: "data/"}} {
-		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t, scomtest.Options{}, single, nil)
+		withOneConsole(t, func(t *testing.T, w *world) {
 			w.mustPoll()
 			w.client.consoles[0].group = ""
 			for _, f := range []scomtest.Faults{{Status: 403, Path: "managementgroup"}, between, {Status: 403, Path: "managementgroup"}} {
@@ -235,25 +231,23 @@ func TestEachOutcomeOfALogOnHasItsPause(t *testing.T) {
 		"503":        {func(w http.ResponseWriter) { w.WriteHeader(http.StatusServiceUnavailable) }, 0},
 		"broken off": {func(http.ResponseWriter) { panic(http.ErrAbortHandler) }, time.Minute},
 	} {
-		t.Run(what, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, scomtest.Options{}, nil, func(cfg *Config) {
-					cfg.Consoles = []Console{{URL: "http://odd:80/om", User: "u", Password: "p"}}
-				})
-				serveFunc(t, w, "odd", func(w http.ResponseWriter, r *http.Request) {
-					if r.URL.Path == "/om/authenticate" {
-						c.answer(w)
-						return
-					}
-					http.NotFound(w, r)
-				})
-				if _, err := w.client.Poll(t.Context(), alert.Query{}, func(alert.Row) error { return nil }); err == nil {
-					t.Error("got no error")
-				}
-				if got := w.client.consoles[0].logOnPause(); got != c.want {
-					t.Errorf("got a pause of %v, want %v", got, c.want)
-				}
+		runInBubble(t, what, func(t *testing.T) {
+			w := newWorld(t, scomtest.Options{}, nil, func(cfg *Config) {
+				cfg.Consoles = []Console{{URL: "http://odd:80/om", User: "u", Password: "p"}}
 			})
+			serveFunc(t, w, "odd", func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Path == "/om/authenticate" {
+					c.answer(w)
+					return
+				}
+				http.NotFound(w, r)
+			})
+			if _, err := w.client.Poll(t.Context(), alert.Query{}, func(alert.Row) error { return nil }); err == nil {
+				t.Error("got no error")
+			}
+			if got := w.client.consoles[0].logOnPause(); got != c.want {
+				t.Errorf("got a pause of %v, want %v", got, c.want)
+			}
 		})
 	}
 }

@@ -23,8 +23,7 @@ func TestManagementGroup(t *testing.T) {
 
 // The name becomes part of every signature: a passing fault must not make it "".
 func TestManagementGroupIsNotDecidedByAFault(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.consoles[0].SetFaults(scomtest.Faults{Status: 503, Path: "managementgroup"})
 		if got, err := w.client.ManagementGroup(t.Context()); err == nil {
 			t.Errorf("got %q without an error", got)
@@ -40,8 +39,7 @@ func TestManagementGroupIsNotDecidedByAFault(t *testing.T) {
 // Nor may one refusal, which an application that starts may give as well.
 func TestOneRefusalIsNotAManagementGroupWithoutAName(t *testing.T) {
 	for _, f := range []scomtest.Faults{{Status: 400, Path: "managementgroup"}, {Status: 403, Path: "managementgroup"}, {Status: 403}, {Status: 400}} {
-		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t, scomtest.Options{}, single, nil)
+		withOneConsole(t, func(t *testing.T, w *world) {
 			w.mustPoll()
 			w.client.consoles[0].group = "" // as if it had not been told at log-on
 			w.consoles[0].SetFaults(f)
@@ -63,8 +61,7 @@ func TestOneRefusalIsNotAManagementGroupWithoutAName(t *testing.T) {
 // Refused on and on, by sessions that read alerts, on two log-ons: that account may not see it.
 func TestManagementGroupThatIsNeverShown(t *testing.T) {
 	for _, status := range []int{400, 403} {
-		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t, scomtest.Options{}, single, nil)
+		withOneConsole(t, func(t *testing.T, w *world) {
 			w.consoles[0].SetFaults(scomtest.Faults{Status: status, Path: "managementgroup"})
 			start := time.Now()
 			got, err := w.client.ManagementGroup(t.Context())

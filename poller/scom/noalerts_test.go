@@ -12,8 +12,7 @@ import (
 
 // An account that may see nothing is told from a SCOM in which nothing happens.
 func TestAnAccountThatSeesNothingIsNamed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		id := w.group.Raise(scomtest.Alert{Name: "a"})
 		poll := func(d time.Duration) ConsoleStatus {
 			for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(2 * time.Second) {

@@ -38,23 +38,21 @@ func TestAProvisionalQueryWaitsOnlyForAPromptTest(t *testing.T) {
 		"a slow console":    {latency: slowQuery, took: timeCheckHeadStart + slowQuery, incomplete: true},
 		"no column for UTC": {shape: scomtest.Shape{NoUTC: true}, latency: slowQuery, took: 3 * slowQuery},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, scomtest.Options{Shape: c.shape}, single, nil)
-				w.group.Raise(scomtest.Alert{Name: "a"})
-				w.logOn()
-				w.consoles[0].SetFaults(scomtest.Faults{Path: "data/alert", Latency: c.latency})
-				began := time.Now()
-				rows, answer, err := w.poll(provisional())
-				if took := time.Since(began); err != nil || len(rows) != 1 || answer.Incomplete != c.incomplete || took != c.took {
-					t.Errorf("after %v: got %d rows, %+v, %v", took, len(rows), answer, err)
-				}
+		runInBubble(t, name, func(t *testing.T) {
+			w := newWorld(t, scomtest.Options{Shape: c.shape}, single, nil)
+			w.group.Raise(scomtest.Alert{Name: "a"})
+			w.logOn()
+			w.consoles[0].SetFaults(scomtest.Faults{Path: "data/alert", Latency: c.latency})
+			began := time.Now()
+			rows, answer, err := w.poll(provisional())
+			if took := time.Since(began); err != nil || len(rows) != 1 || answer.Incomplete != c.incomplete || took != c.took {
+				t.Errorf("after %v: got %d rows, %+v, %v", took, len(rows), answer, err)
+			}
 
-				w.mustPoll()
-				if got := w.queries(0); got != 4 {
-					t.Errorf("got %d queries, want two for the test and the two polls", got)
-				}
-			})
+			w.mustPoll()
+			if got := w.queries(0); got != 4 {
+				t.Errorf("got %d queries, want two for the test and the two polls", got)
+			}
 		})
 	}
 }
@@ -68,26 +66,24 @@ func TestNoAnswerIsCompleteBeforeTheTestHasChosenDatesAndColumns(t *testing.T) {
 		"UTC columns are empty": {Shape: scomtest.Shape{EmptyUTC: true}},
 		"TimeAdded is text":     {Shape: scomtest.Shape{DisplayAddedUTC: scomtest.DisplayGerman}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, opt, single, nil)
-				w.group.Raise(scomtest.Alert{Name: "before the range", LastModified: time.Now().Add(-30 * time.Minute)})
-				id := w.group.Raise(scomtest.Alert{Name: "a"})
-				w.consoles[0].SetFaults(slowQueries)
-				q := provisional()
-				for range 40 {
-					rows, answer, err := w.poll(q)
-					whole := len(rows) == 1 && !rows[id].TimeAdded.IsZero()
-					leftOut := len(rows) == 0 && answer.Incomplete
-					if err != nil || !whole && !leftOut {
-						t.Fatalf("got %+v, %+v, %v", rows, answer, err)
-					}
-					if !answer.Incomplete {
-						return
-					}
+		runInBubble(t, name, func(t *testing.T) {
+			w := newWorld(t, opt, single, nil)
+			w.group.Raise(scomtest.Alert{Name: "before the range", LastModified: time.Now().Add(-30 * time.Minute)})
+			id := w.group.Raise(scomtest.Alert{Name: "a"})
+			w.consoles[0].SetFaults(slowQueries)
+			q := provisional()
+			for range 40 {
+				rows, answer, err := w.poll(q)
+				whole := len(rows) == 1 && !rows[id].TimeAdded.IsZero()
+				leftOut := len(rows) == 0 && answer.Incomplete
+				if err != nil || !whole && !leftOut {
+					t.Fatalf("got %+v, %+v, %v", rows, answer, err)
 				}
-				t.Error("no answer is complete")
-			})
+				if !answer.Incomplete {
+					return
+				}
+			}
+			t.Error("no answer is complete")
 		})
 	}
 }
@@ -125,36 +121,34 @@ func TestGroupsAreTestedBeforeAProvisionalQuery(t *testing.T) {
 		"it ignores groups":                   {version: "2019UR1", ignores: true},
 		"it ignores groups, alert is deleted": {version: "2019UR1", ignores: true, deleted: true},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				delivered := alert.ID{1}
-				opt := scomtest.Options{Version: c.version, Groups: map[string][]string{"Contoso.SQL": {inside}}}
-				w := newWorld(t, opt, single, func(cfg *Config) {
-					cfg.OpenAlerts = func(int) []alert.ID { return []alert.ID{delivered} }
-				})
-				ids := w.group.RaiseAll([]scomtest.Alert{{Name: "in", ObjectID: inside}, {Name: "out"}})
-				if !c.deleted {
-					delivered, _ = alert.ParseID(ids[0])
-				}
-				w.logOn()
-				w.consoles[0].SetFaults(slowQueries)
+		runInBubble(t, name, func(t *testing.T) {
+			delivered := alert.ID{1}
+			opt := scomtest.Options{Version: c.version, Groups: map[string][]string{"Contoso.SQL": {inside}}}
+			w := newWorld(t, opt, single, func(cfg *Config) {
+				cfg.OpenAlerts = func(int) []alert.ID { return []alert.ID{delivered} }
+			})
+			ids := w.group.RaiseAll([]scomtest.Alert{{Name: "in", ObjectID: inside}, {Name: "out"}})
+			if !c.deleted {
+				delivered, _ = alert.ParseID(ids[0])
+			}
+			w.logOn()
+			w.consoles[0].SetFaults(slowQueries)
 
-				q, began := provisional(), time.Now()
-				q.Group = "Contoso.SQL"
-				rows, _, err := w.poll(q)
-				if c.ignores {
-					if f, _ := alert.FaultOf(err); f == nil || f.Cause != alert.CauseGroupsUnsupported || len(rows) > 0 {
-						t.Errorf("got %d rows and %v", len(rows), err)
-					}
-					return
-				}
-				if err != nil || len(rows) != 1 {
+			q, began := provisional(), time.Now()
+			q.Group = "Contoso.SQL"
+			rows, _, err := w.poll(q)
+			if c.ignores {
+				if f, _ := alert.FaultOf(err); f == nil || f.Cause != alert.CauseGroupsUnsupported || len(rows) > 0 {
 					t.Errorf("got %d rows and %v", len(rows), err)
 				}
-				if took := time.Since(began); !c.deleted && took > timeCheckHeadStart+2*slowQuery {
-					t.Errorf("the test of groups and the query took %v", took)
-				}
-			})
+				return
+			}
+			if err != nil || len(rows) != 1 {
+				t.Errorf("got %d rows and %v", len(rows), err)
+			}
+			if took := time.Since(began); !c.deleted && took > timeCheckHeadStart+2*slowQuery {
+				t.Errorf("the test of groups and the query took %v", took)
+			}
 		})
 	}
 }

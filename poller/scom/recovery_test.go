@@ -31,39 +31,36 @@ func TestAConsoleThatAnswersAgainIsToldWithinSeconds(t *testing.T) {
 	for name, fault := range map[string]scomtest.Faults{
 		"down": {Down: true}, "503": {Status: 503}, "HTML": {HTML: true}, "hanging": {Hang: true},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{}, {}}, nil)
-				w.mustPoll()
-				for _, c := range w.consoles {
-					c.SetFaults(fault)
-				}
-				var f *alert.Fault
-				for f == nil || !f.AllConsolesFailed {
-					_, _, err := w.poll(alert.Query{})
-					f, _ = alert.FaultOf(err)
-				}
-				if f.Recovered == nil || told(f, 10*time.Minute) {
-					t.Fatalf("%v: Back is nil or closed while no console answers", f)
-				}
-				w.consoles[1].Heal()
-				if most := 30 * time.Second; !told(f, most) { // a look at one that hangs takes ten seconds
-					t.Fatalf("not told within %v", most)
-				}
-				before := w.looks()
-				synctest.Sleep(50 * time.Second) // a console that is not in use is looked at each 15 s
-				if n := w.looks() - before; n > 4 {
-					t.Errorf("%d looks afterwards", n)
-				}
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{}, {}}, nil)
+			w.mustPoll()
+			for _, c := range w.consoles {
+				c.SetFaults(fault)
+			}
+			var f *alert.Fault
+			for f == nil || !f.AllConsolesFailed {
+				_, _, err := w.poll(alert.Query{})
+				f, _ = alert.FaultOf(err)
+			}
+			if f.Recovered == nil || told(f, 10*time.Minute) {
+				t.Fatalf("%v: Back is nil or closed while no console answers", f)
+			}
+			w.consoles[1].Heal()
+			if most := 30 * time.Second; !told(f, most) { // a look at one that hangs takes ten seconds
+				t.Fatalf("not told within %v", most)
+			}
+			before := w.looks()
+			synctest.Sleep(50 * time.Second) // a console that is not in use is looked at each 15 s
+			if n := w.looks() - before; n > 4 {
+				t.Errorf("%d looks afterwards", n)
+			}
 		})
 	}
 }
 
 // A console that answers the smallest query may be overloaded by the others.
 func TestAConsoleThatAnswersSmallQueriesIsLeftToTheBackOff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.group.Raise(scomtest.Alert{Name: "a"})
 		w.mustPoll()
 		f := w.failAll(scomtest.Faults{Path: "data/alert", Throws: "UnknownDatabaseException", OnlyWithRows: true})
@@ -100,29 +97,27 @@ func TestTheEndOfAnOutageBehindAConsoleIsToldWithinSeconds(t *testing.T) {
 	} {
 		for _, outage := range []time.Duration{21 * time.Second, 266 * time.Second} {
 			for consoles := 1; consoles <= 2; consoles++ {
-				t.Run(fmt.Sprint(name, " ", outage, consoles), func(t *testing.T) {
-					synctest.Test(t, func(t *testing.T) {
-						w := newWorld(t, scomtest.Options{}, make([]scomtest.ConsoleOptions, consoles), nil)
-						w.client.UseConsole(consoles - 1)
-						w.mustPoll()
-						w.client.UseConsole(0)
-						w.mustPoll()
-						f := w.failAll(c.faults)
-						if _, err := w.client.PollEvents(t.Context(), alert.Query{}, skipRow); alert.AsFault(err).Recovered == nil {
-							t.Error("the reader of events will not be told")
-						}
-						if told(f, outage) {
-							t.Fatal("told during the outage")
-						}
-						last := w.consoles[consoles-1]
-						if last.Heal(); c.oldSession != "" {
-							last.BreakSessions(500, c.oldSession)
-						}
-						if !told(f, 15*time.Second) {
-							t.Fatal("not told within 15 s")
-						}
-						w.mustPoll()
-					})
+				runInBubble(t, fmt.Sprint(name, " ", outage, consoles), func(t *testing.T) {
+					w := newWorld(t, scomtest.Options{}, make([]scomtest.ConsoleOptions, consoles), nil)
+					w.client.UseConsole(consoles - 1)
+					w.mustPoll()
+					w.client.UseConsole(0)
+					w.mustPoll()
+					f := w.failAll(c.faults)
+					if _, err := w.client.PollEvents(t.Context(), alert.Query{}, skipRow); alert.AsFault(err).Recovered == nil {
+						t.Error("the reader of events will not be told")
+					}
+					if told(f, outage) {
+						t.Fatal("told during the outage")
+					}
+					last := w.consoles[consoles-1]
+					if last.Heal(); c.oldSession != "" {
+						last.BreakSessions(500, c.oldSession)
+					}
+					if !told(f, 15*time.Second) {
+						t.Fatal("not told within 15 s")
+					}
+					w.mustPoll()
 				})
 			}
 		}
@@ -130,8 +125,7 @@ func TestTheEndOfAnOutageBehindAConsoleIsToldWithinSeconds(t *testing.T) {
 }
 
 func TestASlowSCOMIsAskedSeldomAndNoCallerMissesItsReturn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.mustPoll()
 		f := w.failAll(scomtest.Faults{Path: "data/alert", Latency: time.Hour})
 		before := w.consoles[0].Counters().Requests["data/alert"]
@@ -172,8 +166,7 @@ func TestLookingOutKeepsThePausesOfARejectedPassword(t *testing.T) {
 }
 
 func TestLookingOutEndsWhenAConsoleIsInUseAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.mustPoll()
 		w.consoles[0].SetFaults(scomtest.Faults{Down: true})
 		f := w.mustFail(alert.FaultTransport)

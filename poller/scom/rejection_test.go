@@ -49,26 +49,24 @@ func loggedOnWorld(t *testing.T, opt scomtest.Options, consoles int, o scomtest.
 func TestRejectedLogOnsAreCountedOverAllConsoles(t *testing.T) {
 	for name, o := range wrongPasswords {
 		for consoles, want := range map[int]string{1: "[0s 20s 1m20s 11m20s 46m20s]", 3: "[0s 0s 1m0s 11m0s 46m0s]"} {
-			t.Run(fmt.Sprint(name, " at ", consoles), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					w := loggedOnWorld(t, scomtest.Options{LockAfter: 5, NoPasswordHistory: true}, consoles, o, func(c *Config) {
-						c.OutageProbeInterval = time.Hour // probes would be most of this test's time
-					})
-					w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
-					w.consoles[0].DropSessions()
-					var got []time.Duration
-					for start := time.Now(); time.Since(start) < time.Hour; synctest.Sleep(20*time.Second + time.Millisecond) {
-						for range consoles {
-							w.mustFail(alert.FaultAuth)
-						}
-						for len(got) < w.badLogons() {
-							got = append(got, time.Since(start).Truncate(time.Second))
-						}
-					}
-					if fmt.Sprint(got) != want || w.group.Locked(scomtest.DefaultAccount.User) {
-						t.Errorf("logons failed after %v, want %s and no lockout", got, want)
-					}
+			runInBubble(t, fmt.Sprint(name, " at ", consoles), func(t *testing.T) {
+				w := loggedOnWorld(t, scomtest.Options{LockAfter: 5, NoPasswordHistory: true}, consoles, o, func(c *Config) {
+					c.OutageProbeInterval = time.Hour // probes would be most of this test's time
 				})
+				w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
+				w.consoles[0].DropSessions()
+				var got []time.Duration
+				for start := time.Now(); time.Since(start) < time.Hour; synctest.Sleep(20*time.Second + time.Millisecond) {
+					for range consoles {
+						w.mustFail(alert.FaultAuth)
+					}
+					for len(got) < w.badLogons() {
+						got = append(got, time.Since(start).Truncate(time.Second))
+					}
+				}
+				if fmt.Sprint(got) != want || w.group.Locked(scomtest.DefaultAccount.User) {
+					t.Errorf("logons failed after %v, want %s and no lockout", got, want)
+				}
 			})
 		}
 	}
@@ -76,26 +74,23 @@ func TestRejectedLogOnsAreCountedOverAllConsoles(t *testing.T) {
 
 func TestAnotherConsoleIsTriedAtOnceAfterARejection(t *testing.T) {
 	for name, o := range wrongPasswords {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := loggedOnWorld(t, scomtest.Options{}, 2, o)
-				w.consoles[0].SetFaults(scomtest.Faults{WrongPassword: true})
-				w.consoles[0].DropSessions()
-				if f := w.mustFail(alert.FaultAuth); f.AllConsolesFailed {
-					t.Fatalf("got %v, want a fault of the first console alone", f)
-				}
-				if _, answer := w.mustPoll(); answer.Console != "c2" || len(w.client.RejectedAccounts()) > 0 {
-					t.Errorf("%s answered; still rejected: %v", answer.Console, w.client.RejectedAccounts())
-				}
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			w := loggedOnWorld(t, scomtest.Options{}, 2, o)
+			w.consoles[0].SetFaults(scomtest.Faults{WrongPassword: true})
+			w.consoles[0].DropSessions()
+			if f := w.mustFail(alert.FaultAuth); f.AllConsolesFailed {
+				t.Fatalf("got %v, want a fault of the first console alone", f)
+			}
+			if _, answer := w.mustPoll(); answer.Console != "c2" || len(w.client.RejectedAccounts()) > 0 {
+				t.Errorf("%s answered; still rejected: %v", answer.Console, w.client.RejectedAccounts())
+			}
 		})
 	}
 }
 
 func TestALogOnWithoutAResultIsRepeatedEachMinute(t *testing.T) {
 	for _, fault := range []scomtest.Faults{{Hang: true}, {Status: 500}, {Status: 504}, {Throws: "UnknownServiceException"}} {
-		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t, scomtest.Options{}, single, nil)
+		withOneConsole(t, func(t *testing.T, w *world) {
 			fault.Path = "authenticate"
 			w.consoles[0].SetFaults(fault)
 			w.keepPolling(10*time.Minute, 5*time.Second)

@@ -58,38 +58,35 @@ func TestEveryResolutionStateIsUnderstood(t *testing.T) {
 		"numbers in quotes":                      {states: siteStates(), shape: scomtest.Shape{State: scomtest.StateText}},
 		"SCOM's own names, which are not listed": {opt: scomtest.ConsoleOptions{NoStateList: true}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, scomtest.Options{StateNames: c.states, Shape: c.shape}, []scomtest.ConsoleOptions{c.opt}, nil)
-				want := w.raiseAll(0, 236, 255, 100, 249, 0, 255, 236, 1, 254)
-				w.wantStates(want)
-				before := w.consoles[0].Counters().Requests
-				w.wantStates(want)
-				after := w.consoles[0].Counters().Requests
-				if n := after["data/alert"] - before["data/alert"]; n != 1 {
-					t.Errorf("the second poll took %d questions", n)
+		runInBubble(t, name, func(t *testing.T) {
+			w := newWorld(t, scomtest.Options{StateNames: c.states, Shape: c.shape}, []scomtest.ConsoleOptions{c.opt}, nil)
+			want := w.raiseAll(0, 236, 255, 100, 249, 0, 255, 236, 1, 254)
+			w.wantStates(want)
+			before := w.consoles[0].Counters().Requests
+			w.wantStates(want)
+			after := w.consoles[0].Counters().Requests
+			if n := after["data/alert"] - before["data/alert"]; n != 1 {
+				t.Errorf("the second poll took %d questions", n)
+			}
+			for id := range want { // as the write-back does
+				a, err := alert.ParseID(id)
+				if err != nil {
+					t.Fatal(err)
 				}
-				for id := range want { // as the write-back does
-					a, err := alert.ParseID(id)
-					if err != nil {
-						t.Fatal(err)
-					}
-					if _, err := w.client.SetState(t.Context(), []alert.ID{a}, 236, ""); err != nil {
-						t.Fatal(err)
-					}
-					rows, _, err := w.poll(alert.Query{IDs: []alert.ID{a}})
-					if err != nil || rows[id].ResolutionState != 236 {
-						t.Fatalf("set to 236, it is read as %d, %v", rows[id].ResolutionState, err)
-					}
+				if _, err := w.client.SetState(t.Context(), []alert.ID{a}, 236, ""); err != nil {
+					t.Fatal(err)
 				}
-			})
+				rows, _, err := w.poll(alert.Query{IDs: []alert.ID{a}})
+				if err != nil || rows[id].ResolutionState != 236 {
+					t.Fatalf("set to 236, it is read as %d, %v", rows[id].ResolutionState, err)
+				}
+			}
 		})
 	}
 }
 
 func TestStatesOfManyAlertsAreFoundTogether(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		states := make([]int, 250)
 		for i := range states {
 			states[i] = 7 // which has no name
@@ -103,8 +100,7 @@ func TestStatesOfManyAlertsAreFoundTogether(t *testing.T) {
 }
 
 func TestANameThatIsNewIsLookedUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		want := w.raiseAll(0)
 		w.wantStates(want)
 		states := scomtest.DefaultStateNames()
@@ -136,8 +132,7 @@ func TestAFaultWhileStatesAreLookedUpIsOneOfThePoll(t *testing.T) {
 
 // Where SCOM compares a state with no number at all, the alert is shown as one that cannot be understood, and holds up no other.
 func TestAStateThatNobodyKnowsCostsOneAlert(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.raiseAll(0, 255)
 		w.group.Raise(scomtest.Alert{Name: "odd", ResolutionState: 300})
 		var good, bad int

@@ -66,43 +66,40 @@ func TestNoTextRepeatsThePassword(t *testing.T) {
 	const password = `Top "Zebras": <ü> 100%25 & more`
 	for how, echo := range echoes {
 		for _, status := range []int{400, 401, 500} {
-			t.Run(fmt.Sprint(how, " ", status), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					w := newWorld(t, scomtest.Options{}, nil, func(cfg *Config) {
-						cfg.Consoles = []Console{{Name: "c1", URL: "http://c1:80/om", Domain: "CONTOSO", User: "svc-moogsoft", Password: password}}
-					})
-					serveFunc(t, w, "c1", func(w http.ResponseWriter, r *http.Request) {
-						if r.URL.Path != "/om/authenticate" {
-							io.WriteString(w, `"Network"`)
-							return
-						}
-						body, _ := io.ReadAll(r.Body)
-						said, _ := json.Marshal(map[string]string{"errorMessage": "Cannot read the credentials: " + echo(string(body))})
-						w.WriteHeader(status)
-						w.Write(said)
-					})
-					_, _, err := w.poll(alert.Query{})
-					f, ok := alert.FaultOf(err)
-					if !ok || !strings.Contains(f.Error(), fmt.Sprint("HTTP ", status)) {
-						t.Fatalf("got %v", err)
-					}
-					s := w.client.Status()[0]
-					shown := strings.Join([]string{f.Error(), f.Summary, s.LastError, s.BriefError, w.log.String(),
-						fmt.Sprint(w.client.RejectedAccounts())}, "\n")
-					for _, part := range []string{password, "Zebras", "ZEBRAS", "100%", "& more", base64.StdEncoding.EncodeToString([]byte(password))[4:20], hex.EncodeToString([]byte("Zebras")), "WmVicmFz", "plYnJhc", "aZWJyYX"} {
-						if strings.Contains(shown, part) {
-							t.Errorf("%q is shown:\n%s", part, shown)
-						}
-					}
+			runInBubble(t, fmt.Sprint(how, " ", status), func(t *testing.T) {
+				w := newWorld(t, scomtest.Options{}, nil, func(cfg *Config) {
+					cfg.Consoles = []Console{{Name: "c1", URL: "http://c1:80/om", Domain: "CONTOSO", User: "svc-moogsoft", Password: password}}
 				})
+				serveFunc(t, w, "c1", func(w http.ResponseWriter, r *http.Request) {
+					if r.URL.Path != "/om/authenticate" {
+						io.WriteString(w, `"Network"`)
+						return
+					}
+					body, _ := io.ReadAll(r.Body)
+					said, _ := json.Marshal(map[string]string{"errorMessage": "Cannot read the credentials: " + echo(string(body))})
+					w.WriteHeader(status)
+					w.Write(said)
+				})
+				_, _, err := w.poll(alert.Query{})
+				f, ok := alert.FaultOf(err)
+				if !ok || !strings.Contains(f.Error(), fmt.Sprint("HTTP ", status)) {
+					t.Fatalf("got %v", err)
+				}
+				s := w.client.Status()[0]
+				shown := strings.Join([]string{f.Error(), f.Summary, s.LastError, s.BriefError, w.log.String(),
+					fmt.Sprint(w.client.RejectedAccounts())}, "\n")
+				for _, part := range []string{password, "Zebras", "ZEBRAS", "100%", "& more", base64.StdEncoding.EncodeToString([]byte(password))[4:20], hex.EncodeToString([]byte("Zebras")), "WmVicmFz", "plYnJhc", "aZWJyYX"} {
+					if strings.Contains(shown, part) {
+						t.Errorf("%q is shown:\n%s", part, shown)
+					}
+				}
 			})
 		}
 	}
 }
 
 func TestNoTextRepeatsASession(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.mustPoll()
 		token := w.client.tokens()[0]
 		w.consoles[0].SetFaults(scomtest.Faults{Path: "data/", Status: 500, Message: "The session " + token + " has lost its connection."})
@@ -119,8 +116,7 @@ func TestNoTextRepeatsASession(t *testing.T) {
 
 // The session that polls can outlive many sessions that are opened for events.
 func TestTheSessionInUseStaysHiddenAfterManyOtherLogOns(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.mustPoll()
 		token := w.client.tokens()[0]
 		for range 10 {
@@ -178,32 +174,30 @@ func TestNoAnswerOfAnyKindRepeatsThePassword(t *testing.T) {
 			io.WriteString(w, `{"failures":[{"alertId":"`+testID+`","failureMessage":"`+password+`"}],"isFailure":true}`)
 		},
 	} {
-		t.Run(what, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, scomtest.Options{}, nil, func(cfg *Config) {
-					cfg.Consoles = []Console{{Name: "c1", URL: "http://c1:80/om", Domain: "CONTOSO", User: "svc", Password: password}}
-				})
-				serveFunc(t, w, "c1", func(w http.ResponseWriter, r *http.Request) {
-					switch r.URL.Path {
-					case "/om/authenticate":
-						http.SetCookie(w, &http.Cookie{Name: "SCOMSessionId", Value: "x"})
-						io.WriteString(w, "{}")
-					case "/om/data/alert", "/om/data/alertResolutionStates":
-						answer(w)
-					default:
-						http.NotFound(w, r)
-					}
-				})
-				_, _, read := w.poll(alert.Query{})
-				written, err := w.client.SetState(t.Context(), ids(t, testID), 255, "")
-				if read == nil {
-					t.Error("the poll succeeded")
-				}
-				s := w.client.Status()[0]
-				if all := fmt.Sprint(read, err, written, s.LastError, s.BriefError, w.log.String()); strings.Contains(all, password) {
-					t.Errorf("shown: %s", all)
+		runInBubble(t, what, func(t *testing.T) {
+			w := newWorld(t, scomtest.Options{}, nil, func(cfg *Config) {
+				cfg.Consoles = []Console{{Name: "c1", URL: "http://c1:80/om", Domain: "CONTOSO", User: "svc", Password: password}}
+			})
+			serveFunc(t, w, "c1", func(w http.ResponseWriter, r *http.Request) {
+				switch r.URL.Path {
+				case "/om/authenticate":
+					http.SetCookie(w, &http.Cookie{Name: "SCOMSessionId", Value: "x"})
+					io.WriteString(w, "{}")
+				case "/om/data/alert", "/om/data/alertResolutionStates":
+					answer(w)
+				default:
+					http.NotFound(w, r)
 				}
 			})
+			_, _, read := w.poll(alert.Query{})
+			written, err := w.client.SetState(t.Context(), ids(t, testID), 255, "")
+			if read == nil {
+				t.Error("the poll succeeded")
+			}
+			s := w.client.Status()[0]
+			if all := fmt.Sprint(read, err, written, s.LastError, s.BriefError, w.log.String()); strings.Contains(all, password) {
+				t.Errorf("shown: %s", all)
+			}
 		})
 	}
 }

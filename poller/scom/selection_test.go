@@ -77,42 +77,40 @@ func TestAConsoleIsNotSaidToWorkBeforeItDoes(t *testing.T) {
 		"log-ons fail":   {Path: "authenticate", Status: 500, Message: "The Data Access service is not running."},
 	} {
 		for broken := range 2 {
-			t.Run(fmt.Sprintf("%s, console %d", what, broken+1), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{}, {}}, nil)
-					w.group.Raise(scomtest.Alert{Name: "a"})
-					w.client.UseConsole(broken)
-					w.consoles[broken].SetFaults(fault)
-					for w.inUse() != w.client.Status()[1-broken].Name {
-						if _, answer, _ := w.poll(alert.Query{}); answer.Console == w.client.Status()[broken].Name {
-							t.Fatal("a poll succeeded")
-						}
+			runInBubble(t, fmt.Sprintf("%s, console %d", what, broken+1), func(t *testing.T) {
+				w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{}, {}}, nil)
+				w.group.Raise(scomtest.Alert{Name: "a"})
+				w.client.UseConsole(broken)
+				w.consoles[broken].SetFaults(fault)
+				for w.inUse() != w.client.Status()[1-broken].Name {
+					if _, answer, _ := w.poll(alert.Query{}); answer.Console == w.client.Status()[broken].Name {
+						t.Fatal("a poll succeeded")
 					}
+				}
+				w.mustPoll()
+				w.client.UseConsole(1 - broken)
+				state := func() ConsoleStatus { return w.client.Status()[broken] }
+				for range 60 * 12 { // an hour
+					synctest.Sleep(5 * time.Second)
 					w.mustPoll()
-					w.client.UseConsole(1 - broken)
-					state := func() ConsoleStatus { return w.client.Status()[broken] }
-					for range 60 * 12 { // an hour
-						synctest.Sleep(5 * time.Second)
-						w.mustPoll()
-						s := state()
-						watched := time.Since(s.LastTry) <= 80*time.Second && time.Since(s.NextTry) <= 15*time.Second // a look may hang
-						if s.State != StateFailing || s.InUse || !watched {
-							t.Fatalf("while it is down: %+v", s)
-						}
+					s := state()
+					watched := time.Since(s.LastTry) <= 80*time.Second && time.Since(s.NextTry) <= 15*time.Second // a look may hang
+					if s.State != StateFailing || s.InUse || !watched {
+						t.Fatalf("while it is down: %+v", s)
 					}
-					w.consoles[broken].Heal()
-					healed := time.Now()
-					for state().State == StateFailing {
-						synctest.Sleep(5 * time.Second)
-						w.mustPoll()
-					}
-					if s := state(); fault.Path == "data/alert" && time.Since(healed) > 30*time.Second || time.Since(healed) > 2*time.Minute {
-						t.Errorf("shown as %s %v after it was repaired", s.State, time.Since(healed))
-					}
-					if n := w.consoles[broken].Counters().Requests["authenticate"]; n > 65 { // one each minute
-						t.Errorf("%d log-ons", n)
-					}
-				})
+				}
+				w.consoles[broken].Heal()
+				healed := time.Now()
+				for state().State == StateFailing {
+					synctest.Sleep(5 * time.Second)
+					w.mustPoll()
+				}
+				if s := state(); fault.Path == "data/alert" && time.Since(healed) > 30*time.Second || time.Since(healed) > 2*time.Minute {
+					t.Errorf("shown as %s %v after it was repaired", s.State, time.Since(healed))
+				}
+				if n := w.consoles[broken].Counters().Requests["authenticate"]; n > 65 { // one each minute
+					t.Errorf("%d log-ons", n)
+				}
 			})
 		}
 	}
@@ -141,20 +139,18 @@ func TestAConsoleThatIsOutCostsOnePoll(t *testing.T) {
 		"connections dropped":    {Down: true},
 	} {
 		for _, loggedOn := range []bool{true, false} {
-			t.Run(fmt.Sprintf("%s, logged on %v", name, loggedOn), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{}, {}}, nil)
-					if loggedOn {
-						w.mustPoll()
-					}
-					w.consoles[0].SetFaults(fault)
-					if f := w.mustFail(alert.FaultTransport); f.AllConsolesFailed || f.Console != "c1" {
-						t.Errorf("got %+v", f)
-					}
-					if _, answer := w.mustPoll(); answer.Console != "c2" {
-						t.Errorf("%s answered", answer.Console)
-					}
-				})
+			runInBubble(t, fmt.Sprintf("%s, logged on %v", name, loggedOn), func(t *testing.T) {
+				w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{}, {}}, nil)
+				if loggedOn {
+					w.mustPoll()
+				}
+				w.consoles[0].SetFaults(fault)
+				if f := w.mustFail(alert.FaultTransport); f.AllConsolesFailed || f.Console != "c1" {
+					t.Errorf("got %+v", f)
+				}
+				if _, answer := w.mustPoll(); answer.Console != "c2" {
+					t.Errorf("%s answered", answer.Console)
+				}
 			})
 		}
 	}
@@ -279,35 +275,33 @@ func TestASpareThatFailedIsProbed(t *testing.T) {
 		"it answered 500":        {fault: scomtest.Faults{Status: 500}, want: StateReachable},
 		"it refuses the account": {fault: scomtest.Faults{WrongPassword: true}, want: StateFailing},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{}, {}}, nil)
-				w.consoles[0].SetFaults(scomtest.Faults{Down: true})
-				w.consoles[1].SetFaults(c.fault)
-				for w.client.Status()[1].State != StateFailing {
-					if _, _, err := w.poll(alert.Query{}); err == nil {
-						t.Fatal("a poll succeeded")
-					}
+		runInBubble(t, name, func(t *testing.T) {
+			w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{}, {}}, nil)
+			w.consoles[0].SetFaults(scomtest.Faults{Down: true})
+			w.consoles[1].SetFaults(c.fault)
+			for w.client.Status()[1].State != StateFailing {
+				if _, _, err := w.poll(alert.Query{}); err == nil {
+					t.Fatal("a poll succeeded")
 				}
-				w.consoles[0].Heal()
-				synctest.Sleep(6 * time.Minute) // a refused account is left alone
-				w.client.UseConsole(0)
-				w.mustPoll()
-				logons := w.consoles[1].Counters().Logons
-				synctest.Sleep(90 * time.Second)
-				if got := w.client.Status()[1].State; got != StateFailing {
-					t.Errorf("while it fails its state is %s", got)
-				}
-				w.consoles[1].Heal()
-				synctest.Sleep(2 * time.Minute)
-				s := w.client.Status()[1]
-				if s.State != c.want || s.InUse {
-					t.Errorf("got state %s, in use %v; want %s: %s", s.State, s.InUse, c.want, s.BriefError)
-				}
-				if got := w.consoles[1].Counters().Logons; got != logons {
-					t.Error("a probe logged on")
-				}
-			})
+			}
+			w.consoles[0].Heal()
+			synctest.Sleep(6 * time.Minute) // a refused account is left alone
+			w.client.UseConsole(0)
+			w.mustPoll()
+			logons := w.consoles[1].Counters().Logons
+			synctest.Sleep(90 * time.Second)
+			if got := w.client.Status()[1].State; got != StateFailing {
+				t.Errorf("while it fails its state is %s", got)
+			}
+			w.consoles[1].Heal()
+			synctest.Sleep(2 * time.Minute)
+			s := w.client.Status()[1]
+			if s.State != c.want || s.InUse {
+				t.Errorf("got state %s, in use %v; want %s: %s", s.State, s.InUse, c.want, s.BriefError)
+			}
+			if got := w.consoles[1].Counters().Logons; got != logons {
+				t.Error("a probe logged on")
+			}
 		})
 	}
 }

@@ -3,7 +3,6 @@ package scom
 import (
 	"net/http"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -22,23 +21,21 @@ func TestTheDateNeedsAQueryOnlyIfTheColumnsDoNotGiveIt(t *testing.T) {
 		"an error":             {faults: scomtest.Faults{Path: columns, Status: http.StatusInternalServerError}, queries: 1},
 		"a logon page":         {faults: scomtest.Faults{Path: columns, RedirectToLogin: true}, queries: 1},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, scomtest.Options{}, single, nil)
-				w.group.Raise(scomtest.Alert{Name: "a"})
-				w.mustPoll()
-				w.consoles[0].SetFaults(c.faults)
-				before := w.queries(0)
-				want := alert.MillisOf(time.Now().Add(c.faults.ClockOffset).Truncate(time.Second))
+		runInBubble(t, name, func(t *testing.T) {
+			w := newWorld(t, scomtest.Options{}, single, nil)
+			w.group.Raise(scomtest.Alert{Name: "a"})
+			w.mustPoll()
+			w.consoles[0].SetFaults(c.faults)
+			before := w.queries(0)
+			want := alert.MillisOf(time.Now().Add(c.faults.ClockOffset).Truncate(time.Second))
 
-				_, answer, err := w.poll(alert.Query{IDs: []alert.ID{{}}, DateOnly: true})
-				if err != nil || answer.ServerDate != want {
-					t.Errorf("got %+v and %v, want the date %v", answer, err, want)
-				}
-				if got := w.queries(0) - before; got != c.queries {
-					t.Errorf("got %d queries, want %d", got, c.queries)
-				}
-			})
+			_, answer, err := w.poll(alert.Query{IDs: []alert.ID{{}}, DateOnly: true})
+			if err != nil || answer.ServerDate != want {
+				t.Errorf("got %+v and %v, want the date %v", answer, err, want)
+			}
+			if got := w.queries(0) - before; got != c.queries {
+				t.Errorf("got %d queries, want %d", got, c.queries)
+			}
 		})
 	}
 }

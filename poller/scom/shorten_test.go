@@ -3,15 +3,13 @@ package scom
 import (
 	"strings"
 	"testing"
-	"testing/synctest"
 	"unicode/utf8"
 
 	"scomconnector/poller/scom/scomtest"
 )
 
 func TestAlertsWithHugeTextsArriveThroughAPoll(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		want := map[string]bool{}
 		for i := range 5 {
 			a := scomtest.Alert{Name: "huge", Description: strings.Repeat("ü\n", 400_000)}

@@ -24,8 +24,7 @@ func TestASessionInDoubtIsRenewed(t *testing.T) {
 		{502, "odd"},
 	} {
 		t.Run(fmt.Sprint(c.status, " ", c.message), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, scomtest.Options{}, single, nil)
+			withOneConsole(t, func(t *testing.T, w *world) {
 				w.group.Raise(scomtest.Alert{Name: "a"})
 				w.mustPoll()
 				w.consoles[0].BreakSessions(c.status, c.message)
@@ -55,8 +54,7 @@ func TestASessionInDoubtIsRenewed(t *testing.T) {
 
 // A log-on that fails must not cost a session that may be good.
 func TestASessionInDoubtGoesOnWhereNoLogOnSucceeds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.mustPoll()
 		w.consoles[0].SetFaults(scomtest.Faults{Path: "data/alert", Status: 500, Message: "odd", Count: 1})
 		w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
@@ -99,8 +97,7 @@ func TestRenewingASessionNeverLocksTheAccount(t *testing.T) {
 // One of the three servers behind a balancer is down: the questions that reach a good one are answered, whatever the pace.
 func TestABalancerWithABrokenServerCostsItsShareOnly(t *testing.T) {
 	for _, pace := range []time.Duration{time.Second, 90 * time.Second} {
-		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t, scomtest.Options{}, single, nil)
+		withOneConsole(t, func(t *testing.T, w *world) {
 			w.group.Raise(scomtest.Alert{Name: "a"})
 			w.mustPoll()
 			w.consoles[0].SetFaults(scomtest.Faults{Status: 502, Every: 3})
@@ -120,8 +117,7 @@ func TestABalancerWithABrokenServerCostsItsShareOnly(t *testing.T) {
 }
 
 func TestARedirectRenewsTheSession(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.mustPoll()
 		w.consoles[0].SetFaults(scomtest.Faults{Path: "data/alert", RedirectToLogin: true, Count: 1})
 		w.mustPoll()

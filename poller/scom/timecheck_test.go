@@ -30,23 +30,21 @@ func TestLocalTimesAreRefused(t *testing.T) {
 		{"Pacific/Pago_Pago", "2000-01-15", "11:00 h behind"},
 	} {
 		for _, age := range []time.Duration{time.Minute, 20 * time.Hour, 90 * 24 * time.Hour} {
-			t.Run(fmt.Sprint(c.zone, " ", c.now, " ", age), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					sleepUntil(t, c.now)
-					w := newWorld(t, scomtest.Options{Shape: scomtest.Shape{NoUTC: true, LocalZone: c.zone}}, single, nil)
-					says := "its times are not UTC but " + c.says
-					if age > 24*time.Hour { // the offset is that of the day on which the alert was modified
-						says = "its times are not UTC but "
-					}
-					w.group.Raise(scomtest.Alert{Name: "a", LastModified: time.Now().Add(-age)})
-					f := w.mustFail(alert.FaultTransport)
-					if !strings.Contains(f.Error(), says) {
-						t.Errorf("got %v, want one that says %q", f, says)
-					}
-					if got := w.client.Status()[0]; got.State != StateFailing || got.Features.TimeCheck != timesFailed {
-						t.Errorf("status: %+v", got)
-					}
-				})
+			runInBubble(t, fmt.Sprint(c.zone, " ", c.now, " ", age), func(t *testing.T) {
+				sleepUntil(t, c.now)
+				w := newWorld(t, scomtest.Options{Shape: scomtest.Shape{NoUTC: true, LocalZone: c.zone}}, single, nil)
+				says := "its times are not UTC but " + c.says
+				if age > 24*time.Hour { // the offset is that of the day on which the alert was modified
+					says = "its times are not UTC but "
+				}
+				w.group.Raise(scomtest.Alert{Name: "a", LastModified: time.Now().Add(-age)})
+				f := w.mustFail(alert.FaultTransport)
+				if !strings.Contains(f.Error(), says) {
+					t.Errorf("got %v, want one that says %q", f, says)
+				}
+				if got := w.client.Status()[0]; got.State != StateFailing || got.Features.TimeCheck != timesFailed {
+					t.Errorf("status: %+v", got)
+				}
 			})
 		}
 	}
@@ -143,27 +141,25 @@ func TestTheOtherFormOfDatesIsTriedAndProven(t *testing.T) {
 		{"only iso, and local", "iso", "iso", nil, newYork, "iso", "it reads dates in queries not as UTC but 5:00 h behind"},
 		{"both are local", "iso", "", berlin, berlin, "space", "it reads dates in queries not as UTC but 1:00 h"},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, scomtest.Options{DateForms: c.understood, SpaceZone: c.space, ISOZone: c.iso}, single, func(cfg *Config) { cfg.DateForm = c.configured })
-				w.group.Raise(scomtest.Alert{Name: "a"})
-				q := alert.Query{From: alert.MillisOf(time.Now().Add(-time.Hour))}
-				if c.says != "" {
-					_, _, err := w.poll(q)
-					if f, _ := alert.FaultOf(err); f == nil || f.Cause != alert.CauseQueryDatesLocal || !strings.Contains(err.Error(), c.says) {
-						t.Errorf("got %v, want one that says %q", err, c.says)
-					}
-					return
+		runInBubble(t, c.name, func(t *testing.T) {
+			w := newWorld(t, scomtest.Options{DateForms: c.understood, SpaceZone: c.space, ISOZone: c.iso}, single, func(cfg *Config) { cfg.DateForm = c.configured })
+			w.group.Raise(scomtest.Alert{Name: "a"})
+			q := alert.Query{From: alert.MillisOf(time.Now().Add(-time.Hour))}
+			if c.says != "" {
+				_, _, err := w.poll(q)
+				if f, _ := alert.FaultOf(err); f == nil || f.Cause != alert.CauseQueryDatesLocal || !strings.Contains(err.Error(), c.says) {
+					t.Errorf("got %v, want one that says %q", err, c.says)
 				}
-				for range 2 {
-					if rows, _, err := w.poll(q); err != nil || len(rows) != 1 {
-						t.Fatalf("poll: %v, %d rows", err, len(rows))
-					}
+				return
+			}
+			for range 2 {
+				if rows, _, err := w.poll(q); err != nil || len(rows) != 1 {
+					t.Fatalf("poll: %v, %d rows", err, len(rows))
 				}
-				if got := w.client.Status()[0].Features.DateForm; got != c.form {
-					t.Errorf("the form in use is %s, want %s", got, c.form)
-				}
-			})
+			}
+			if got := w.client.Status()[0].Features.DateForm; got != c.form {
+				t.Errorf("the form in use is %s, want %s", got, c.form)
+			}
 		})
 	}
 }
@@ -228,29 +224,27 @@ func TestFeaturesOfEveryVersion(t *testing.T) {
 			f.AlertColumns, f.UTCColumns, f.TimeCheck = Unsupported, SupportUnknown, timesTested
 		}), "2022 or later, or a late 2019"},
 	} {
-		t.Run(fmt.Sprintf("%s %v %v %v", c.opt.Version, c.opt.NewResources, c.opt.Shape.NoUTC, c.console.NoColumnList), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, c.opt, []scomtest.ConsoleOptions{c.console}, nil)
-				if got := w.client.Status()[0].Features; got != (Features{}) || got.Version() != "unknown" {
-					t.Errorf("before the log-on: %+v", got)
-				}
-				id := w.group.Raise(scomtest.Alert{Name: "a"})
-				versions := len(w.group.Versions())
-				w.mustPoll()
-				got := w.client.Status()[0].Features
-				if got.Version() != c.version {
-					t.Errorf("version %q, want %q", got.Version(), c.version)
-				}
-				if got.LoggedOnAt.IsZero() {
-					t.Error("no time of the log-on")
-				}
-				if got.LoggedOnAt = (time.Time{}); got != c.want {
-					t.Errorf("got  %+v\nwant %+v", got, c.want)
-				}
-				if n := len(w.group.Versions()); n != versions || len(w.group.History(id)) != 1 {
-					t.Errorf("%d versions, history %v: something was changed", n, w.group.History(id))
-				}
-			})
+		runInBubble(t, fmt.Sprintf("%s %v %v %v", c.opt.Version, c.opt.NewResources, c.opt.Shape.NoUTC, c.console.NoColumnList), func(t *testing.T) {
+			w := newWorld(t, c.opt, []scomtest.ConsoleOptions{c.console}, nil)
+			if got := w.client.Status()[0].Features; got != (Features{}) || got.Version() != "unknown" {
+				t.Errorf("before the log-on: %+v", got)
+			}
+			id := w.group.Raise(scomtest.Alert{Name: "a"})
+			versions := len(w.group.Versions())
+			w.mustPoll()
+			got := w.client.Status()[0].Features
+			if got.Version() != c.version {
+				t.Errorf("version %q, want %q", got.Version(), c.version)
+			}
+			if got.LoggedOnAt.IsZero() {
+				t.Error("no time of the log-on")
+			}
+			if got.LoggedOnAt = (time.Time{}); got != c.want {
+				t.Errorf("got  %+v\nwant %+v", got, c.want)
+			}
+			if n := len(w.group.Versions()); n != versions || len(w.group.History(id)) != 1 {
+				t.Errorf("%d versions, history %v: something was changed", n, w.group.History(id))
+			}
 		})
 	}
 }

@@ -101,8 +101,7 @@ func TestARowFarOutsideTheRangeIsNoChangeAndStartsTheTest(t *testing.T) {
 
 // A late commit looks the same as a blind poll, and a repeated test may time out. Neither is a fault of the console.
 func TestARepeatedTestWithoutAVerdictChangesNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.group.Raise(scomtest.Alert{Name: "first", LastModified: time.Now().Add(-time.Hour)})
 		w.mustPoll()
 		late := w.group.Raise(scomtest.Alert{Name: "late", LastModified: time.Now().Add(-5 * time.Minute)})
@@ -167,8 +166,7 @@ func TestAnUntestedLocalTimeAddedIsLeftOut(t *testing.T) {
 
 // Such an alert is in no sample, and is what a catch-up after a long stop meets first.
 func TestTheConsoleIsTestedOnAnOldClosedAlert(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.group.SetState(w.group.Raise(scomtest.Alert{Name: "a"}), scomtest.Closed, "x")
 		synctest.Sleep(48 * time.Hour)
 		if rows, _ := w.mustPoll(); len(rows) != 1 {

@@ -33,33 +33,31 @@ var frontends = map[string]scomtest.NTLMOptions{
 
 func TestWindowsAuthentication(t *testing.T) {
 	for name, o := range frontends {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, scomtest.Options{LockAfter: 3}, []scomtest.ConsoleOptions{{NTLM: &o}}, windowsAuth)
-				w.group.Populate(20, time.Hour)
-				for range 4 {
-					var wg sync.WaitGroup
-					for range 16 {
-						wg.Go(func() {
-							rows, _, err := w.poll(alert.Query{})
-							if err != nil || len(rows) != 20 {
-								t.Errorf("got %d rows, %v", len(rows), err)
-							}
-						})
-					}
-					wg.Wait()
-					w.consoles[0].DropSessions()
-					synctest.Sleep(3 * time.Minute) // idle connections end
+		runInBubble(t, name, func(t *testing.T) {
+			w := newWorld(t, scomtest.Options{LockAfter: 3}, []scomtest.ConsoleOptions{{NTLM: &o}}, windowsAuth)
+			w.group.Populate(20, time.Hour)
+			for range 4 {
+				var wg sync.WaitGroup
+				for range 16 {
+					wg.Go(func() {
+						rows, _, err := w.poll(alert.Query{})
+						if err != nil || len(rows) != 20 {
+							t.Errorf("got %d rows, %v", len(rows), err)
+						}
+					})
 				}
-				n := w.consoles[0].Counters()
-				if n.Logons != 4 || n.BadLogons != 0 {
-					t.Errorf("%d sessions and %d bad log-ons, want 4 and none", n.Logons, n.BadLogons)
-				}
-				if got := w.client.Status()[0].Warning; strings.Contains(got, "authentication") {
-					t.Errorf("warning: %s", got)
-				}
-				t.Logf("%d connections logged on for %d polls", n.Handshakes, n.Requests["data/alert"])
-			})
+				wg.Wait()
+				w.consoles[0].DropSessions()
+				synctest.Sleep(3 * time.Minute) // idle connections end
+			}
+			n := w.consoles[0].Counters()
+			if n.Logons != 4 || n.BadLogons != 0 {
+				t.Errorf("%d sessions and %d bad log-ons, want 4 and none", n.Logons, n.BadLogons)
+			}
+			if got := w.client.Status()[0].Warning; strings.Contains(got, "authentication") {
+				t.Errorf("warning: %s", got)
+			}
+			t.Logf("%d connections logged on for %d polls", n.Handshakes, n.Requests["data/alert"])
 		})
 	}
 }
@@ -103,40 +101,38 @@ func TestEndedSessionIsToldFromARefusedConnection(t *testing.T) {
 
 func TestWrongPasswordOnTheConnectionCostsOneBadLogOn(t *testing.T) {
 	for name, o := range frontends {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, scomtest.Options{LockAfter: 5}, []scomtest.ConsoleOptions{{NTLM: &o}}, windowsAuth)
-				w.group.SetPassword(`CONTOSO\svc-moogsoft`, "changed")
-				bad := func() int { return w.group.BadLogons(`CONTOSO\svc-moogsoft`) }
-				start := time.Now()
-				var wg sync.WaitGroup
-				for range 16 {
-					wg.Go(func() { w.client.Poll(t.Context(), alert.Query{}, func(alert.Row) error { return nil }) })
+		runInBubble(t, name, func(t *testing.T) {
+			w := newWorld(t, scomtest.Options{LockAfter: 5}, []scomtest.ConsoleOptions{{NTLM: &o}}, windowsAuth)
+			w.group.SetPassword(`CONTOSO\svc-moogsoft`, "changed")
+			bad := func() int { return w.group.BadLogons(`CONTOSO\svc-moogsoft`) }
+			start := time.Now()
+			var wg sync.WaitGroup
+			for range 16 {
+				wg.Go(func() { w.client.Poll(t.Context(), alert.Query{}, func(alert.Row) error { return nil }) })
+			}
+			wg.Wait()
+			for time.Since(start) < 15*time.Second {
+				f := w.mustFail(alert.FaultAuth)
+				if left := 20*time.Second - time.Since(start); !f.AllConsolesFailed || f.RetryAfter != left {
+					t.Fatalf("got %+v, want one for all consoles to retry after %v", f, left)
 				}
-				wg.Wait()
-				for time.Since(start) < 15*time.Second {
-					f := w.mustFail(alert.FaultAuth)
-					if left := 20*time.Second - time.Since(start); !f.AllConsolesFailed || f.RetryAfter != left {
-						t.Fatalf("got %+v, want one for all consoles to retry after %v", f, left)
-					}
-					if !strings.Contains(f.Error(), `authentication failed for CONTOSO\svc-moogsoft (HTTP 401 Unauthorized at the end of the handshake)`) {
-						t.Fatalf("got %v", f)
-					}
-					for i := range w.consoles {
-						w.client.Ping(t.Context(), i)
-					}
-					synctest.Sleep(6 * time.Second)
+				if !strings.Contains(f.Error(), `authentication failed for CONTOSO\svc-moogsoft (HTTP 401 Unauthorized at the end of the handshake)`) {
+					t.Fatalf("got %v", f)
 				}
-				if got := bad(); got != 1 {
-					t.Fatalf("%d bad log-ons within 20 seconds, want 1", got)
+				for i := range w.consoles {
+					w.client.Ping(t.Context(), i)
 				}
-				w.group.SetPassword(`CONTOSO\svc-moogsoft`, "simulated")
-				synctest.Sleep(2 * time.Second)
-				w.mustPoll()
-				if strings.Contains(w.log.String(), "simulated") {
-					t.Errorf("the log shows the password:\n%s", w.log)
-				}
-			})
+				synctest.Sleep(6 * time.Second)
+			}
+			if got := bad(); got != 1 {
+				t.Fatalf("%d bad log-ons within 20 seconds, want 1", got)
+			}
+			w.group.SetPassword(`CONTOSO\svc-moogsoft`, "simulated")
+			synctest.Sleep(2 * time.Second)
+			w.mustPoll()
+			if strings.Contains(w.log.String(), "simulated") {
+				t.Errorf("the log shows the password:\n%s", w.log)
+			}
 		})
 	}
 }
@@ -145,15 +141,13 @@ func TestWrongPasswordOnTheConnectionCostsOneBadLogOn(t *testing.T) {
 // counted as a bad one.
 func TestConnectionOfARefusedLogOnIsNotUsedAgain(t *testing.T) {
 	for name, o := range frontends {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{NTLM: &o}}, windowsAuth)
-				w.group.SetPassword(`CONTOSO\svc-moogsoft`, "changed")
-				w.mustFail(alert.FaultAuth)
-				w.group.SetPassword(`CONTOSO\svc-moogsoft`, "simulated")
-				synctest.Sleep(20 * time.Second) // no idle connection has ended by then
-				w.mustPoll()
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{NTLM: &o}}, windowsAuth)
+			w.group.SetPassword(`CONTOSO\svc-moogsoft`, "changed")
+			w.mustFail(alert.FaultAuth)
+			w.group.SetPassword(`CONTOSO\svc-moogsoft`, "simulated")
+			synctest.Sleep(20 * time.Second) // no idle connection has ended by then
+			w.mustPoll()
 		})
 	}
 }
@@ -161,24 +155,22 @@ func TestConnectionOfARefusedLogOnIsNotUsedAgain(t *testing.T) {
 // The password is changed while connections are logged on: those go on, and no new one costs more than the one bad log-on.
 func TestPasswordChangedWhileConnectionsLive(t *testing.T) {
 	for name, o := range frontends {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{NTLM: &o}}, windowsAuth)
-				w.mustPoll()
-				w.group.SetPassword(`CONTOSO\svc-moogsoft`, "changed")
-				var wg sync.WaitGroup
-				for range 16 {
-					wg.Go(func() {
-						for range 5 {
-							w.client.Poll(t.Context(), alert.Query{}, func(alert.Row) error { return nil })
-						}
-					})
-				}
-				wg.Wait()
-				if got := w.group.BadLogons(`CONTOSO\svc-moogsoft`); got != 1 {
-					t.Errorf("%d bad log-ons, want 1", got)
-				}
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{NTLM: &o}}, windowsAuth)
+			w.mustPoll()
+			w.group.SetPassword(`CONTOSO\svc-moogsoft`, "changed")
+			var wg sync.WaitGroup
+			for range 16 {
+				wg.Go(func() {
+					for range 5 {
+						w.client.Poll(t.Context(), alert.Query{}, func(alert.Row) error { return nil })
+					}
+				})
+			}
+			wg.Wait()
+			if got := w.group.BadLogons(`CONTOSO\svc-moogsoft`); got != 1 {
+				t.Errorf("%d bad log-ons, want 1", got)
+			}
 		})
 	}
 }
@@ -229,32 +221,30 @@ func TestConnectionsAreReleasedAfterEveryFault(t *testing.T) {
 		"cut": {CutAfterBytes: 300, Path: "data/alert"}, "hanging": {Hang: true}, "silent": {HangBody: true}, "down": {Down: true},
 		"503": {Status: 503}, "broken": {BadJSON: true}, "page": {HTML: true},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{NTLM: &scomtest.NTLMOptions{}}}, windowsAuth)
-				w.group.Populate(20, time.Hour)
-				w.mustPoll()
-				w.consoles[0].SetFaults(f)
-				const conns = 16 // that one console is asked over at most
-				for range 3 * conns {
-					if _, _, err := w.poll(alert.Query{}); err == nil {
-						t.Fatal("no error")
+		runInBubble(t, name, func(t *testing.T) {
+			w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{NTLM: &scomtest.NTLMOptions{}}}, windowsAuth)
+			w.group.Populate(20, time.Hour)
+			w.mustPoll()
+			w.consoles[0].SetFaults(f)
+			const conns = 16 // that one console is asked over at most
+			for range 3 * conns {
+				if _, _, err := w.poll(alert.Query{}); err == nil {
+					t.Fatal("no error")
+				}
+			}
+			w.consoles[0].Heal()
+			var wg sync.WaitGroup
+			for range 2 * conns {
+				wg.Go(func() {
+					if _, _, err := w.poll(alert.Query{}); err != nil {
+						t.Error(err)
 					}
-				}
-				w.consoles[0].Heal()
-				var wg sync.WaitGroup
-				for range 2 * conns {
-					wg.Go(func() {
-						if _, _, err := w.poll(alert.Query{}); err != nil {
-							t.Error(err)
-						}
-					})
-				}
-				wg.Wait()
-				if got := w.group.BadLogons(`CONTOSO\svc-moogsoft`); got != 0 {
-					t.Errorf("%d bad log-ons", got)
-				}
-			})
+				})
+			}
+			wg.Wait()
+			if got := w.group.BadLogons(`CONTOSO\svc-moogsoft`); got != 0 {
+				t.Errorf("%d bad log-ons", got)
+			}
 		})
 	}
 }

@@ -18,13 +18,11 @@ type ruleWorld struct {
 }
 
 func withRules(t *testing.T, name string, opt scomtest.Options, console scomtest.ConsoleOptions, test func(*testing.T, ruleWorld)) {
-	t.Run(name, func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t, opt, []scomtest.ConsoleOptions{console, console}, nil)
-			w.group.Raise(scomtest.Alert{Name: "first"})
-			_, _, _ = w.poll(alert.Query{}) // logs on
-			test(t, ruleWorld{w, map[alert.ID]alert.Workflow{}})
-		})
+	runInBubble(t, name, func(t *testing.T) {
+		w := newWorld(t, opt, []scomtest.ConsoleOptions{console, console}, nil)
+		w.group.Raise(scomtest.Alert{Name: "first"})
+		_, _, _ = w.poll(alert.Query{}) // logs on
+		test(t, ruleWorld{w, map[alert.ID]alert.Workflow{}})
 	})
 }
 

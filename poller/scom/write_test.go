@@ -36,39 +36,37 @@ func ids(t *testing.T, texts ...string) []alert.ID {
 func TestSetStateSaysOfEachAlertWhatBecameOfIt(t *testing.T) {
 	for _, version := range []string{"1801", "2019", "2019UR1", "2022", "2025"} {
 		for _, braces := range []bool{false, true} {
-			t.Run(fmt.Sprint(version, " braces ", braces), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					w := newWorld(t, scomtest.Options{Version: version, BracedFailures: braces}, single, nil)
-					good := w.group.Raise(scomtest.Alert{Name: "rule"})
-					sick := w.group.Raise(scomtest.Alert{Name: "monitor", IsMonitorAlert: true, Unhealthy: true})
-					all := ids(t, good, sick, "00000000-0000-4000-8000-000000000001")
-					got, err := w.client.SetState(t.Context(), all[:1], 249, "Acko")
-					if err != nil || len(got.Rejections) != 0 || got.Unattributed != nil {
-						t.Fatalf("a good one: %+v, %v", got, err)
+			runInBubble(t, fmt.Sprint(version, " braces ", braces), func(t *testing.T) {
+				w := newWorld(t, scomtest.Options{Version: version, BracedFailures: braces}, single, nil)
+				good := w.group.Raise(scomtest.Alert{Name: "rule"})
+				sick := w.group.Raise(scomtest.Alert{Name: "monitor", IsMonitorAlert: true, Unhealthy: true})
+				all := ids(t, good, sick, "00000000-0000-4000-8000-000000000001")
+				got, err := w.client.SetState(t.Context(), all[:1], 249, "Acko")
+				if err != nil || len(got.Rejections) != 0 || got.Unattributed != nil {
+					t.Fatalf("a good one: %+v, %v", got, err)
+				}
+				if a, _ := w.group.Get(good); a.ResolutionState != 249 {
+					t.Errorf("state %d, want 249", a.ResolutionState)
+				}
+				got, err = w.client.SetState(t.Context(), all, 255, "closed [sc:1]")
+				if err != nil {
+					t.Fatal(err)
+				}
+				if version == "1801" { // nothing but false, and no regard for monitors
+					if got.Unattributed == nil || len(got.Rejections) != 0 {
+						t.Errorf("got %+v, want a vague objection", got)
 					}
-					if a, _ := w.group.Get(good); a.ResolutionState != 249 {
-						t.Errorf("state %d, want 249", a.ResolutionState)
-					}
-					got, err = w.client.SetState(t.Context(), all, 255, "closed [sc:1]")
-					if err != nil {
-						t.Fatal(err)
-					}
-					if version == "1801" { // nothing but false, and no regard for monitors
-						if got.Unattributed == nil || len(got.Rejections) != 0 {
-							t.Errorf("got %+v, want a vague objection", got)
-						}
-						return
-					}
-					if o := got.Rejections[all[1]]; o.Kind != alert.RejectionUnhealthy || !strings.Contains(o.Text, "still unhealthy") {
-						t.Errorf("the unhealthy one: %+v", o)
-					}
-					if o := got.Rejections[all[2]]; o.Kind != alert.RejectionNoAlert {
-						t.Errorf("the unknown one: %+v", o)
-					}
-					if _, objects := got.Rejections[all[0]]; objects || got.Unattributed != nil {
-						t.Errorf("the good one: %+v", got)
-					}
-				})
+					return
+				}
+				if o := got.Rejections[all[1]]; o.Kind != alert.RejectionUnhealthy || !strings.Contains(o.Text, "still unhealthy") {
+					t.Errorf("the unhealthy one: %+v", o)
+				}
+				if o := got.Rejections[all[2]]; o.Kind != alert.RejectionNoAlert {
+					t.Errorf("the unknown one: %+v", o)
+				}
+				if _, objects := got.Rejections[all[0]]; objects || got.Unattributed != nil {
+					t.Errorf("the good one: %+v", got)
+				}
 			})
 		}
 	}
@@ -92,32 +90,29 @@ func TestAWriteKnowsWhetherItMayHaveHappened(t *testing.T) {
 		"connection lost midway":   {scomtest.Faults{Path: "data/alertresolutionstates", Down: true}, true, false},
 		"the log-on has no answer": {scomtest.Faults{Path: "authenticate", Hang: true}, false, false},
 	} {
-		t.Run(what, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, scomtest.Options{}, single, nil)
-				id := w.group.Raise(scomtest.Alert{Name: "rule"})
-				w.consoles[0].SetFaults(c.faults)
-				began := time.Now()
-				_, err := w.client.SetState(t.Context(), ids(t, id), 255, "")
-				f, ok := alert.FaultOf(err)
-				if !ok || f.InDoubt != c.unknown {
-					t.Fatalf("got %v (unknown %v), want a fault with unknown %v", err, ok && f.InDoubt, c.unknown)
-				}
-				if d := time.Since(began); d > time.Minute {
-					t.Errorf("it took %v", d)
-				}
-				if a, _ := w.group.Get(id); (a.ResolutionState == 255) != c.done {
-					t.Fatalf("state %d: the simulator does not do what the test is about", a.ResolutionState)
-				}
-				w.consoles[0].Heal()
-			})
+		runInBubble(t, what, func(t *testing.T) {
+			w := newWorld(t, scomtest.Options{}, single, nil)
+			id := w.group.Raise(scomtest.Alert{Name: "rule"})
+			w.consoles[0].SetFaults(c.faults)
+			began := time.Now()
+			_, err := w.client.SetState(t.Context(), ids(t, id), 255, "")
+			f, ok := alert.FaultOf(err)
+			if !ok || f.InDoubt != c.unknown {
+				t.Fatalf("got %v (unknown %v), want a fault with unknown %v", err, ok && f.InDoubt, c.unknown)
+			}
+			if d := time.Since(began); d > time.Minute {
+				t.Errorf("it took %v", d)
+			}
+			if a, _ := w.group.Get(id); (a.ResolutionState == 255) != c.done {
+				t.Fatalf("state %d: the simulator does not do what the test is about", a.ResolutionState)
+			}
+			w.consoles[0].Heal()
 		})
 	}
 }
 
 func TestAWriteLogsOnAgainWhenTheSessionHasEnded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		id := w.group.Raise(scomtest.Alert{Name: "rule"})
 		w.mustPoll()
 		w.consoles[0].DropSessions()
@@ -155,8 +150,7 @@ func TestARoleThatMayOnlyReadSaysSoAndDisturbsNoPoll(t *testing.T) {
 }
 
 func TestAPauseAfterARefusedLogOnHoldsForWritesToo(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		w.consoles[0].SetFaults(scomtest.Faults{Path: "authenticate", WrongPassword: true})
 		w.mustFail(alert.FaultAuth)
 		for range 10 {
@@ -172,8 +166,7 @@ func TestAPauseAfterARefusedLogOnHoldsForWritesToo(t *testing.T) {
 }
 
 func TestSetFieldsChangesNothingElse(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		id := w.group.Raise(scomtest.Alert{Name: "rule", Owner: "jensen", ResolutionState: 249, CustomFields: [10]string{1: "two"}})
 		one := ids(t, id)[0]
 		fields := []alert.Field{{Name: "TicketId", Value: `INC"1`}, {Name: "CustomField10", Value: "ten"}}
@@ -219,40 +212,37 @@ func TestAnOldServerCannotDoWhatItLacksAndIsAskedOnce(t *testing.T) {
 
 func TestMarksAreFoundInTheHistoryOfEveryVersion(t *testing.T) {
 	for _, version := range []string{"1801", "2019", "2022"} {
-		t.Run(version, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, scomtest.Options{Version: version}, single, nil)
-				id := w.group.Raise(scomtest.Alert{Name: "rule"})
-				list := ids(t, id, "00000000-0000-4000-8000-000000000001")
-				if _, err := w.client.SetState(t.Context(), list[:1], 249, `"quoted" <b> [sc:00000000000000aa] [sc:00000000000000ab]`); err != nil {
-					t.Fatal(err)
+		runInBubble(t, version, func(t *testing.T) {
+			w := newWorld(t, scomtest.Options{Version: version}, single, nil)
+			id := w.group.Raise(scomtest.Alert{Name: "rule"})
+			list := ids(t, id, "00000000-0000-4000-8000-000000000001")
+			if _, err := w.client.SetState(t.Context(), list[:1], 249, `"quoted" <b> [sc:00000000000000aa] [sc:00000000000000ab]`); err != nil {
+				t.Fatal(err)
+			}
+			asked := []string{"00000000000000aa", "00000000000000bb", "00000000000000ab"}
+			found, err := w.client.FindMarks(t.Context(), list[0], asked)
+			if err != nil || !slices.Equal(found, []string{asked[0], asked[2]}) {
+				t.Errorf("got %v, %v", found, err)
+			}
+			if found, err := w.client.FindMarks(t.Context(), list[1], asked); err != nil || len(found) != 0 {
+				t.Errorf("an unknown alert: got %v, %v", found, err)
+			}
+			for _, f := range []scomtest.Faults{{CutAfterBytes: 100}, {CutAfterBytes: 100, CutCleanly: true}, {Status: 500}, {Hang: true}} {
+				f.Path = "data/alert"
+				w.consoles[0].SetFaults(f)
+				if _, err := w.client.FindMarks(t.Context(), list[0], asked); err == nil {
+					t.Errorf("%+v: a history that was not read whole counts", f)
+				} else if fault, ok := alert.FaultOf(err); !ok || fault.InDoubt {
+					t.Errorf("%+v: %v, want a fault; a look-up changes nothing", f, err)
 				}
-				asked := []string{"00000000000000aa", "00000000000000bb", "00000000000000ab"}
-				found, err := w.client.FindMarks(t.Context(), list[0], asked)
-				if err != nil || !slices.Equal(found, []string{asked[0], asked[2]}) {
-					t.Errorf("got %v, %v", found, err)
-				}
-				if found, err := w.client.FindMarks(t.Context(), list[1], asked); err != nil || len(found) != 0 {
-					t.Errorf("an unknown alert: got %v, %v", found, err)
-				}
-				for _, f := range []scomtest.Faults{{CutAfterBytes: 100}, {CutAfterBytes: 100, CutCleanly: true}, {Status: 500}, {Hang: true}} {
-					f.Path = "data/alert"
-					w.consoles[0].SetFaults(f)
-					if _, err := w.client.FindMarks(t.Context(), list[0], asked); err == nil {
-						t.Errorf("%+v: a history that was not read whole counts", f)
-					} else if fault, ok := alert.FaultOf(err); !ok || fault.InDoubt {
-						t.Errorf("%+v: %v, want a fault; a look-up changes nothing", f, err)
-					}
-				}
-				w.consoles[0].Heal()
-			})
+			}
+			w.consoles[0].Heal()
 		})
 	}
 }
 
 func TestResetMonitorMakesTheAlertClosable(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+	withOneConsole(t, func(t *testing.T, w *world) {
 		id := w.group.Raise(scomtest.Alert{Name: "monitor", IsMonitorAlert: true, Unhealthy: true})
 		list := ids(t, id, "00000000-0000-4000-8000-000000000001")
 		if got, err := w.client.ResetMonitor(t.Context(), list[0]); err != nil || len(got.Rejections) != 0 {

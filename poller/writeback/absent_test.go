@@ -23,45 +23,42 @@ func TestNoCloseIsLostWhileSCOMShowsNothing(t *testing.T) {
 		"an hour, few after many others": {time.Hour, 4, 60},
 		"an hour, as many as before":     {time.Hour, 50, 60},
 	} {
-		t.Run(what, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t)
-				for n := range c.closes {
-					r.parked.delivered = append(r.parked.delivered, id(n))
-				}
-				r.begin()
-				for n := range c.before {
-					r.scom.set(1000+n, 0)
-					r.out.close(1000 + n)
-				}
-				r.pass(10 * time.Second)
-				r.scom.change(func(s *fakeSCOM) { s.blind = true })
-				var asked []string
-				for n := range c.closes {
-					r.scom.set(n, 0)
-					asked = append(asked, r.out.ask(Request{Alert: id(n), State: alert.StateClosed, Comment: strings.Repeat("x", n%2)}))
-				}
-				r.pass(c.blind)
-				for _, q := range asked {
-					r.want(q, 0)
-				}
-				if s := r.w.Explain(r.out.Waiting(1)); len(s) != 1 || !strings.Contains(s[0], "does not show this alert") {
-					t.Errorf("the first one stands: %q", s)
-				}
-				r.scom.change(func(s *fakeSCOM) { s.blind = false })
-				r.pass(2 * time.Minute)
-				for _, q := range asked {
-					r.want(q, RequestDone)
-				}
-				r.end()
-			})
+		runInBubble(t, what, func(t *testing.T) {
+			r := newRig(t)
+			for n := range c.closes {
+				r.parked.delivered = append(r.parked.delivered, id(n))
+			}
+			r.begin()
+			for n := range c.before {
+				r.scom.set(1000+n, 0)
+				r.out.close(1000 + n)
+			}
+			r.pass(10 * time.Second)
+			r.scom.change(func(s *fakeSCOM) { s.blind = true })
+			var asked []string
+			for n := range c.closes {
+				r.scom.set(n, 0)
+				asked = append(asked, r.out.ask(Request{Alert: id(n), State: alert.StateClosed, Comment: strings.Repeat("x", n%2)}))
+			}
+			r.pass(c.blind)
+			for _, q := range asked {
+				r.want(q, 0)
+			}
+			if s := r.w.Explain(r.out.Waiting(1)); len(s) != 1 || !strings.Contains(s[0], "does not show this alert") {
+				t.Errorf("the first one stands: %q", s)
+			}
+			r.scom.change(func(s *fakeSCOM) { s.blind = false })
+			r.pass(2 * time.Minute)
+			for _, q := range asked {
+				r.want(q, RequestDone)
+			}
+			r.end()
 		})
 	}
 }
 
 func TestClosesAreLeftToAPersonIfSCOMHidesTheOpenAlerts(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.parked.delivered = []alert.ID{id(1000)}
 		r.begin()
 		var asked []string
@@ -76,14 +73,12 @@ func TestClosesAreLeftToAPersonIfSCOMHidesTheOpenAlerts(t *testing.T) {
 		for _, q := range asked {
 			r.want(q, RequestRejected, "nor most others", "retry this")
 		}
-		r.end()
 	})
 }
 
 // The alerts of removed servers can be the newest that are open at a destination.
 func TestUnknownAlertsAmongOthersAreSettled(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		var asked []string
 		for n := range 20 {
 			asked = append(asked, r.out.close(n))
@@ -96,55 +91,50 @@ func TestUnknownAlertsAmongOthersAreSettled(t *testing.T) {
 		for _, q := range asked {
 			r.want(q, RequestAlreadyDone, "unknown to SCOM")
 		}
-		r.end()
 	})
 }
 
 func TestEachCloseOfTheMoobotEndsIfItsAlertIsDeleted(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.begin()
 		resolve := r.out.ask(Request{Alert: id(1), State: alert.StateResolved})
 		withTicket := r.out.ask(Request{Alert: id(2), State: alert.StateClosed, Fields: ticket(2).Fields})
 		r.pass(absenceTimeout + recheckInterval)
 		r.want(resolve, RequestAlreadyDone, "unknown to SCOM")
 		r.want(withTicket, RequestAlreadyDone, "unknown to SCOM")
-		r.end()
 	})
 }
 
 func TestClosesAreAskedForInPortionsThatTheConsoleAnswers(t *testing.T) {
 	for _, class := range []alert.FaultClass{alert.FaultTimeout, alert.FaultTransport} {
-		t.Run(class.String(), func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t)
-				var asked []string
-				for n := range 80 {
-					r.scom.set(n, 0)
-					asked = append(asked, r.out.close(n))
+		runInBubble(t, class.String(), func(t *testing.T) {
+			r := newRig(t)
+			var asked []string
+			for n := range 80 {
+				r.scom.set(n, 0)
+				asked = append(asked, r.out.close(n))
+			}
+			failed := 0
+			r.scom.setFault(func(q alert.Query) error {
+				if len(q.IDs) > 15 || slices.Contains(q.IDs, id(0)) { // a query for alert 0 always fails
+					failed++
+					return &alert.Fault{Class: class, Console: "scom1", AllConsolesFailed: true, Err: errors.New("no answer within 10 s")}
 				}
-				failed := 0
-				r.scom.setFault(func(q alert.Query) error {
-					if len(q.IDs) > 15 || slices.Contains(q.IDs, id(0)) { // a query for alert 0 always fails
-						failed++
-						return &alert.Fault{Class: class, Console: "scom1", AllConsolesFailed: true, Err: errors.New("no answer within 10 s")}
-					}
-					return nil
-				})
-				r.begin()
-				for range 150 {
-					r.pass(2 * time.Second)
-					r.w.Wake() // polls succeed
-				}
-				for _, q := range asked[1:] {
-					r.want(q, RequestDone)
-				}
-				r.want(asked[0], 0)
-				if failed > 40 {
-					t.Errorf("%d questions failed", failed)
-				}
-				r.end()
+				return nil
 			})
+			r.begin()
+			for range 150 {
+				r.pass(2 * time.Second)
+				r.w.Wake() // polls succeed
+			}
+			for _, q := range asked[1:] {
+				r.want(q, RequestDone)
+			}
+			r.want(asked[0], 0)
+			if failed > 40 {
+				t.Errorf("%d questions failed", failed)
+			}
+			r.end()
 		})
 	}
 }
@@ -155,28 +145,25 @@ func TestTheNewerOfTwoRowsCounts(t *testing.T) {
 		what  string
 		older time.Duration
 	}{{"an older closed row", time.Hour}, {"a closed row of the same time", 0}} {
-		t.Run(c.what, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t)
-				v := r.scom.set(1, 0)
-				r.scom.again = func(id alert.ID) *alert.Alert {
-					return &alert.Alert{ID: id, ResolutionState: alert.StateClosed, LastModified: v.LastModified.Time().Add(-c.older)}
-				}
-				r.begin()
-				q := r.out.close(1)
-				r.pass(time.Second)
-				r.want(q, RequestDone)
-				r.wantStates(1, 255)
-				r.end()
-			})
+		runInBubble(t, c.what, func(t *testing.T) {
+			r := newRig(t)
+			v := r.scom.set(1, 0)
+			r.scom.again = func(id alert.ID) *alert.Alert {
+				return &alert.Alert{ID: id, ResolutionState: alert.StateClosed, LastModified: v.LastModified.Time().Add(-c.older)}
+			}
+			r.begin()
+			q := r.out.close(1)
+			r.pass(time.Second)
+			r.want(q, RequestDone)
+			r.wantStates(1, 255)
+			r.end()
 		})
 	}
 }
 
 // An alert that SCOM cannot change costs the time of its own tries, and nobody else's.
 func TestAnAlertThatSCOMCannotChangeHoldsUpNoOtherCloses(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.hangs = 10 * time.Second
 		r.scom.fate = func(ids []alert.ID, _ uint8) fate {
 			if slices.Contains(ids, id(0)) {
@@ -211,14 +198,12 @@ func TestAnAlertThatSCOMCannotChangeHoldsUpNoOtherCloses(t *testing.T) {
 		}
 		r.pass(10 * time.Minute)
 		r.want(poison, RequestRejected, "for a day SCOM has not responded")
-		r.end()
 	})
 }
 
 // However many alerts SCOM does not know: they are looked for again and again, and the others are closed at once.
 func TestManyUnknownAlertsHoldUpNoOtherCloses(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.perPoll, r.scom.perWrite = 50*time.Millisecond, 500*time.Millisecond
 		r.begin()
 		for n := range 1500 {
@@ -232,14 +217,12 @@ func TestManyUnknownAlertsHoldUpNoOtherCloses(t *testing.T) {
 			r.want(q, RequestDone)
 			r.pass(10 * time.Second)
 		}
-		r.end()
 	})
 }
 
 // A console that refuses every question about alerts by their ids, and answers polls, is not asked without a pause.
 func TestAConsoleThatShowsNoAlertByItsIDIsLeftAlone(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.setFault(faultAll(alert.FaultCriteria))
 		r.begin()
 		var asked []string
@@ -259,6 +242,5 @@ func TestAConsoleThatShowsNoAlertByItsIDIsLeftAlone(t *testing.T) {
 		for _, q := range asked {
 			r.want(q, RequestDone)
 		}
-		r.end()
 	})
 }

@@ -13,8 +13,7 @@ import (
 
 // After a leader's death only the group that it was writing is looked up, however many wait.
 func TestANewTermLooksUpOnlyWhatWasBegun(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.perPoll, r.scom.perWrite = 50*time.Millisecond, 50*time.Millisecond
 		r.scom.setFault(faultAll(alert.FaultTransport))
 		var writes atomic.Int64
@@ -48,7 +47,6 @@ func TestANewTermLooksUpOnlyWhatWasBegun(t *testing.T) {
 		if before < 1000 || r.out.begun > 25 {
 			t.Errorf("%d waited, and %d commits said what was begun", before, r.out.begun)
 		}
-		r.end()
 	})
 }
 
@@ -147,44 +145,42 @@ func TestFieldsOfUnknownOutcome(t *testing.T) {
 		},
 	} {
 		for _, newTerm := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%s, new term %v", name, newTerm), func(t *testing.T) {
-				bubble(t, func(t *testing.T) {
-					r := newRig(t)
-					r.scom.set(1, 0)
-					r.begin()
-					r.pass(time.Second)
-					r.scom.get(func() { r.scom.fieldFate = func(alert.ID) fate { return c.fate } })
-					q := r.out.ask(Request{Alert: id(1), State: 249, KeepState: c.keep, Fields: ticket})
-					r.pass(time.Second)
-					if newTerm {
-						if err := r.stop(); err != nil {
-							t.Fatal(err)
-						}
+			runInBubble(t, fmt.Sprintf("%s, new term %v", name, newTerm), func(t *testing.T) {
+				r := newRig(t)
+				r.scom.set(1, 0)
+				r.begin()
+				r.pass(time.Second)
+				r.scom.get(func() { r.scom.fieldFate = func(alert.ID) fate { return c.fate } })
+				q := r.out.ask(Request{Alert: id(1), State: 249, KeepState: c.keep, Fields: ticket})
+				r.pass(time.Second)
+				if newTerm {
+					if err := r.stop(); err != nil {
+						t.Fatal(err)
 					}
-					if c.since != nil {
-						a, _ := r.scom.newest(id(1))
-						c.since(&a)
-						a.LastModified, a.LastModifiedBy = r.scom.now(), "ann"
-						r.scom.put(a)
-					}
-					r.scom.get(func() { r.scom.fieldFate = nil })
-					if newTerm {
-						r.begin()
-					}
-					r.pass(time.Minute)
-					if got := r.out.outcome(q); got.Outcome != c.want && (c.want != RequestDone || got.Outcome != RequestAlreadyDone) ||
-						!strings.HasPrefix(got.Reason, c.words) {
-						t.Errorf("outcome %s %q, want %s %q", outcomeNames[got.Outcome], got.Reason, outcomeNames[c.want], c.words)
-					}
+				}
+				if c.since != nil {
 					a, _ := r.scom.newest(id(1))
-					if a.TicketID != c.ticket || r.scom.fielded[fmt.Sprint(id(1), " ", ticket)] != c.writes {
-						t.Errorf("the ticket is %s, and was written %d times; want %s, %d", a.TicketID, r.scom.fielded[fmt.Sprint(id(1), " ", ticket)], c.ticket, c.writes)
-					}
-					if !c.keep {
-						r.wantStates(1, 249)
-					}
-					r.end()
-				})
+					c.since(&a)
+					a.LastModified, a.LastModifiedBy = r.scom.now(), "ann"
+					r.scom.put(a)
+				}
+				r.scom.get(func() { r.scom.fieldFate = nil })
+				if newTerm {
+					r.begin()
+				}
+				r.pass(time.Minute)
+				if got := r.out.outcome(q); got.Outcome != c.want && (c.want != RequestDone || got.Outcome != RequestAlreadyDone) ||
+					!strings.HasPrefix(got.Reason, c.words) {
+					t.Errorf("outcome %s %q, want %s %q", outcomeNames[got.Outcome], got.Reason, outcomeNames[c.want], c.words)
+				}
+				a, _ := r.scom.newest(id(1))
+				if a.TicketID != c.ticket || r.scom.fielded[fmt.Sprint(id(1), " ", ticket)] != c.writes {
+					t.Errorf("the ticket is %s, and was written %d times; want %s, %d", a.TicketID, r.scom.fielded[fmt.Sprint(id(1), " ", ticket)], c.ticket, c.writes)
+				}
+				if !c.keep {
+					r.wantStates(1, 249)
+				}
+				r.end()
 			})
 		}
 	}
@@ -195,8 +191,7 @@ func setTicket(value string) func(*alert.Alert) { return func(a *alert.Alert) { 
 // The mark stands in the write of the state, and says nothing of the fields whose turn was before: what became of them must not be
 // forgotten with the leader that knew.
 func TestAMarkDoesNotSpeakForFields(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.noFields = true // an older server
 		r.scom.set(1, 0)
 		r.begin()
@@ -212,6 +207,5 @@ func TestAMarkDoesNotSpeakForFields(t *testing.T) {
 		r.pass(10 * time.Second)
 		r.want(q, RequestRejected, "the resolution state was set to 249, but it is not known whether SCOM has changed TicketId")
 		r.wantStates(1, 249)
-		r.end()
 	})
 }

@@ -170,18 +170,16 @@ func TestOnlyAConsoleThatCannotTellTheTimeOfAStateIsNotWaitedFor(t *testing.T) {
 		"a refusal":                {alert.Fault{Class: alert.FaultCriteria, Rejected: true}, always, "raise 1m resolve", ""},
 		"a refusal in other words": {alert.Fault{Rejected: true}, always, "raise 1m resolve", ""},
 	} {
-		t.Run(what, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t)
-				c.fault.Err = errors.New(what)
-				r.scom.stateFate = func() error {
-					if c.times--; c.times < 0 {
-						return nil
-					}
-					return &c.fault
+		runInBubble(t, what, func(t *testing.T) {
+			r := newRig(t)
+			c.fault.Err = errors.New(what)
+			r.scom.stateFate = func() error {
+				if c.times--; c.times < 0 {
+					return nil
 				}
-				r.wantAfter(c.story, c.reason)
-			})
+				return &c.fault
+			}
+			r.wantAfter(c.story, c.reason)
 		})
 	}
 }

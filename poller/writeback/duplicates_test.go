@@ -8,8 +8,7 @@ import (
 )
 
 func TestAStormOfEqualRequestsTakesFewQueriesAndKeepsTheOrder(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.set(1, 0)
 		r.scom.set(2, 0)
 		r.scom.perPoll = 100 * time.Millisecond
@@ -24,6 +23,5 @@ func TestAStormOfEqualRequestsTakesFewQueriesAndKeepsTheOrder(t *testing.T) {
 		r.want(last, RequestDone)
 		r.want(other, RequestDone)
 		r.wantStates(1, 255, 0, 255)
-		r.end()
 	})
 }

@@ -37,6 +37,22 @@ func bubble(t *testing.T, f func(t *testing.T)) {
 	synctest.Test(t, f)
 }
 
+// runInBubble runs a subtest in simulated time.
+func runInBubble(t *testing.T, name string, f func(t *testing.T)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) { synctest.Test(t, f) })
+}
+
+// withRig runs f in simulated time. f begins the term, and withRig ends it.
+func withRig(t *testing.T, f func(t *testing.T, r *rig)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		f(t, r)
+		r.end()
+	})
+}
+
 // fakeSCOM is a table of alerts that is asked for some of them by their ids.
 type fakeSCOM struct {
 	mu      sync.Mutex

@@ -66,19 +66,17 @@ func TestAParkedRequestEndsOnceItIsNeedless(t *testing.T) {
 		"a refused reopening":          {Request{State: alert.StateNew}, closed, closed, 1},
 		"a refused comment":            {Request{KeepState: true, Comment: "seen"}, 0, 0, 1},
 	} {
-		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t)
-				r.scom.set(1, c.before)
-				c.asked.Alert = id(1)
-				r.parked.park(c.asked)
-				r.begin()
-				defer r.end()
-				if r.pass(30 * time.Second); c.after != c.before {
-					r.scom.set(1, c.after)
-				}
-				r.wantParked(time.Minute, c.want)
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			r := newRig(t)
+			r.scom.set(1, c.before)
+			c.asked.Alert = id(1)
+			r.parked.park(c.asked)
+			r.begin()
+			defer r.end()
+			if r.pass(30 * time.Second); c.after != c.before {
+				r.scom.set(1, c.after)
+			}
+			r.wantParked(time.Minute, c.want)
 		})
 	}
 }

@@ -16,8 +16,7 @@ import (
 var unhealthy = alert.WriteRejection{Kind: alert.RejectionUnhealthy, Text: "the monitor that has generated this alert is still unhealthy"}
 
 func TestAnUnhealthyMonitorsAlertIsReportedInScomsWords(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.set(1, 0)
 		r.scom.set(2, 0)
 		r.scom.object[id(1)] = []alert.WriteRejection{unhealthy}
@@ -29,13 +28,11 @@ func TestAnUnhealthyMonitorsAlertIsReportedInScomsWords(t *testing.T) {
 		if len(r.scom.resets) != 0 {
 			t.Error("a monitor was reset, want a report only")
 		}
-		r.end()
 	})
 }
 
 func TestAnUnhealthyMonitorIsResetWhereTheSettingsSaySo(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.cfg.ResetMonitors = true
 		for n := range 3 {
 			r.scom.set(n, 0)
@@ -60,13 +57,11 @@ func TestAnUnhealthyMonitorIsResetWhereTheSettingsSaySo(t *testing.T) {
 		q = r.out.close(0)
 		r.pass(time.Second)
 		r.want(q, RequestRejected, "still unhealthy", "cannot reset a monitor")
-		r.end()
 	})
 }
 
 func TestAnAlertThatTheResetMonitorClosesItselfIsDone(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.cfg.ResetMonitors = true
 		r.scom.set(1, 0)
 		r.scom.object[id(1)] = []alert.WriteRejection{unhealthy}
@@ -77,13 +72,11 @@ func TestAnAlertThatTheResetMonitorClosesItselfIsDone(t *testing.T) {
 		r.pass(5 * time.Second)
 		r.want(q, RequestDone)
 		r.wantStates(1)
-		r.end()
 	})
 }
 
 func TestWhatPassesIsTriedAgainInOrder(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.set(1, 0)
 		r.scom.object[id(1)] = []alert.WriteRejection{{Kind: alert.RejectionTransient, Text: "the SDK service is not running"}}
 		r.begin()
@@ -106,13 +99,11 @@ func TestWhatPassesIsTriedAgainInOrder(t *testing.T) {
 		}
 		r.want(q2, RequestDone)
 		r.wantStates(1, 255, 0)
-		r.end()
 	})
 }
 
 func TestAnObjectionThatNobodyCanClassIsFinalAfterSomeTries(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.set(1, 0)
 		r.scom.set(2, 0)
 		odd := alert.WriteRejection{Text: "something odd"}
@@ -126,49 +117,45 @@ func TestAnObjectionThatNobodyCanClassIsFinalAfterSomeTries(t *testing.T) {
 		r.pass(20 * time.Second)
 		r.want(q1, RequestRejected, "something odd")
 		r.want(q2, RequestDone)
-		r.end()
 	})
 }
 
 func TestARefusalThatNamesNoAlertFindsTheGuiltyOne(t *testing.T) {
 	for name, bad := range map[string]fate{"a vague answer": goesWell, "a bad request": badRequest} {
-		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t)
-				if bad == goesWell {
-					r.scom.vague = true
-					r.scom.object[id(7)] = []alert.WriteRejection{{Text: "no"}}
+		runInBubble(t, name, func(t *testing.T) {
+			r := newRig(t)
+			if bad == goesWell {
+				r.scom.vague = true
+				r.scom.object[id(7)] = []alert.WriteRejection{{Text: "no"}}
+			} else {
+				r.scom.fate = func(ids []alert.ID, _ uint8) fate {
+					if slices.Contains(ids, id(7)) {
+						return bad
+					}
+					return goesWell
+				}
+			}
+			r.begin()
+			var asked []string
+			for n := range 30 {
+				r.scom.set(n, 0)
+				asked = append(asked, r.out.close(n))
+			}
+			r.pass(time.Minute)
+			for n, q := range asked {
+				if n == 7 {
+					r.want(q, RequestRejected)
 				} else {
-					r.scom.fate = func(ids []alert.ID, _ uint8) fate {
-						if slices.Contains(ids, id(7)) {
-							return bad
-						}
-						return goesWell
-					}
+					r.want(q, RequestDone)
 				}
-				r.begin()
-				var asked []string
-				for n := range 30 {
-					r.scom.set(n, 0)
-					asked = append(asked, r.out.close(n))
-				}
-				r.pass(time.Minute)
-				for n, q := range asked {
-					if n == 7 {
-						r.want(q, RequestRejected)
-					} else {
-						r.want(q, RequestDone)
-					}
-				}
-				r.end()
-			})
+			}
+			r.end()
 		})
 	}
 }
 
 func TestAnAlertThatIsGoneCountsAsClosedAndNothingElse(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.begin()
 		q1 := r.out.close(1)
 		q2 := r.out.ask(Request{Alert: id(2), State: 249})
@@ -185,26 +172,22 @@ func TestAnAlertThatIsGoneCountsAsClosedAndNothingElse(t *testing.T) {
 		}
 		r.want(q2, RequestRejected, "no longer shows this alert")
 		r.want(q3, RequestRejected, "no longer shows this alert")
-		r.end()
 	})
 }
 
 func TestScomsNotFoundIsNotBelievedOfAnAlertThatItShows(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.set(1, 0)
 		r.scom.object[id(1)] = []alert.WriteRejection{{Kind: alert.RejectionNoAlert, Text: "user was not found"}}
 		r.begin()
 		q := r.out.close(1)
 		r.pass(time.Minute)
 		r.want(q, RequestRejected, "user was not found")
-		r.end()
 	})
 }
 
 func TestFieldsAreChangedBesideTheState(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.set(1, 0)
 		r.scom.set(2, 0)
 		r.begin()
@@ -231,13 +214,11 @@ func TestFieldsAreChangedBesideTheState(t *testing.T) {
 		r.pass(time.Second)
 		r.want(q4, RequestRejected, "state was set to 255", "cannot change TicketId")
 		r.wantStates(2, 0, 255)
-		r.end()
 	})
 }
 
 func TestFullParkedRequestsHoldUpOnlyWhatIsRefused(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		for n := range 3 {
 			r.scom.set(n, 0)
 		}
@@ -270,7 +251,6 @@ func TestFullParkedRequestsHoldUpOnlyWhatIsRefused(t *testing.T) {
 		if s := r.w.Status(); s.Blocked != "" {
 			t.Errorf("still blocked: %s", s.Blocked)
 		}
-		r.end()
 	})
 }
 
@@ -326,8 +306,7 @@ func TestTheSameStateByTheSameAccountLaterIsNoEcho(t *testing.T) {
 }
 
 func TestSettledRequestsAreCountedByOutcomeOnceTheyAreRecorded(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		for n := range 3 {
 			r.scom.set(n, uint8(n/2*255))
 		}
@@ -349,6 +328,5 @@ func TestSettledRequestsAreCountedByOutcomeOnceTheyAreRecorded(t *testing.T) {
 		if count("closed") != 1 || count("already_closed") != 1 || count("refused") != 1 {
 			t.Errorf("done %v, already %v, refused %v; want one each", count("closed"), count("already_closed"), count("refused"))
 		}
-		r.end()
 	})
 }

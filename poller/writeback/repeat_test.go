@@ -11,8 +11,7 @@ import (
 )
 
 func TestARepeatIsTriedOnceAndSettledOnlyIfDone(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.cfg.ResetMonitors, r.scom.object[id(1)], r.scom.perWrite = true, inGerman, time.Second
 		r.begin()
 		q := r.tell("raise 1m resolve")
@@ -31,27 +30,23 @@ func TestARepeatIsTriedOnceAndSettledOnlyIfDone(t *testing.T) {
 		r.pass(time.Minute)
 		r.want(q.ID, RequestDone)
 		r.wantStates(1, int(alert.StateClosed))
-		r.end()
 	})
 }
 
 func TestARepeatHasTheConditionsOfARequest(t *testing.T) {
 	for story, withdrawn := range map[string]bool{"raise 1m resolve": true, "raise 1m resolve 1m reopen": false, "raise 1m resolve 1m repeat 25h": false} {
-		bubble(t, func(t *testing.T) {
-			r := newRig(t)
+		withRig(t, func(t *testing.T, r *rig) {
 			r.origin.withdrawn.Store(withdrawn)
 			r.begin()
 			r.w.Repeat(r.tell(story))
 			r.pass(time.Minute)
 			r.wantStates(1)
-			r.end()
 		})
 	}
 }
 
 func TestARepeatGivesWayToARequestForItsAlert(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.perWrite = time.Second
 		r.begin()
 		q := r.tell("raise 1m resolve")
@@ -59,7 +54,6 @@ func TestARepeatGivesWayToARequestForItsAlert(t *testing.T) {
 		r.w.Repeat(q)
 		r.pass(time.Minute)
 		r.wantStates(1, int(alert.StateAcknowledged))
-		r.end()
 	})
 }
 

@@ -33,34 +33,32 @@ func TestAResetIsSentOnceAndHoldsUpNoOtherClose(t *testing.T) {
 			return &alert.Fault{Class: alert.FaultCriteria, Err: errors.New("the agent does not answer")}
 		}, want: RequestRejected, says: "cannot be reset: the agent does not answer"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t)
-				r.cfg.ResetMonitors = true
-				r.scom.resetFate, r.scom.resetResult = c.fate, c.result
-				r.scom.set(1, 0)
-				r.scom.set(2, 0)
-				r.scom.object[id(1)] = []alert.WriteRejection{unhealthy}
-				r.begin()
-				q := r.out.close(1)
-				r.pass(time.Second)
-				other := r.out.close(2)
-				r.pass(100 * time.Millisecond)
-				r.want(other, RequestDone)
-				r.pass(4 * time.Minute)
-				if c.healthy {
-					if s := r.w.Explain(r.out.Waiting(1)); len(s) != 1 || !strings.Contains(s[0], "being reset") {
-						t.Errorf("while it waits: %q", s)
-					}
-					r.scom.get(func() { delete(r.scom.object, id(1)) })
+		runInBubble(t, name, func(t *testing.T) {
+			r := newRig(t)
+			r.cfg.ResetMonitors = true
+			r.scom.resetFate, r.scom.resetResult = c.fate, c.result
+			r.scom.set(1, 0)
+			r.scom.set(2, 0)
+			r.scom.object[id(1)] = []alert.WriteRejection{unhealthy}
+			r.begin()
+			q := r.out.close(1)
+			r.pass(time.Second)
+			other := r.out.close(2)
+			r.pass(100 * time.Millisecond)
+			r.want(other, RequestDone)
+			r.pass(4 * time.Minute)
+			if c.healthy {
+				if s := r.w.Explain(r.out.Waiting(1)); len(s) != 1 || !strings.Contains(s[0], "being reset") {
+					t.Errorf("while it waits: %q", s)
 				}
-				r.pass(3 * time.Minute)
-				r.want(q, c.want, c.says)
-				r.end()
-				if n := r.scom.resets[id(1)]; n != 1 {
-					t.Errorf("got %d resets, want 1", n)
-				}
-			})
+				r.scom.get(func() { delete(r.scom.object, id(1)) })
+			}
+			r.pass(3 * time.Minute)
+			r.want(q, c.want, c.says)
+			r.end()
+			if n := r.scom.resets[id(1)]; n != 1 {
+				t.Errorf("got %d resets, want 1", n)
+			}
 		})
 	}
 }

@@ -70,18 +70,16 @@ func TestBefore2019AFailedResetParksTheClose(t *testing.T) {
 		"no answer":   {fate: fails(alert.Fault{Class: alert.FaultTimeout, InDoubt: true}), result: runs, within: 7 * time.Minute, says: "no effect"},
 		"never taken": {fate: fails(alert.Fault{Class: alert.FaultTransport, Rejected: true}), within: 2 * time.Hour, says: "switched off"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newOldRig(t)
-				r.scom.resetFate = c.fate
-				r.scom.resetResult = c.result
-				r.begin()
-				q := r.out.close(1)
-				r.pass(c.within)
-				r.want(q, RequestRejected, alert.SkippedUnhealthy, c.says)
-				r.wantStates(1)
-				r.end()
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			r := newOldRig(t)
+			r.scom.resetFate = c.fate
+			r.scom.resetResult = c.result
+			r.begin()
+			q := r.out.close(1)
+			r.pass(c.within)
+			r.want(q, RequestRejected, alert.SkippedUnhealthy, c.says)
+			r.wantStates(1)
+			r.end()
 		})
 	}
 }

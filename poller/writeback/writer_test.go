@@ -12,8 +12,7 @@ import (
 )
 
 func TestClosesOfABurstShareOneWriteWhoseCommentCarriesEveryMark(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		var asked []string
 		r.begin()
 		r.pass(time.Second)
@@ -32,13 +31,11 @@ func TestClosesOfABurstShareOneWriteWhoseCommentCarriesEveryMark(t *testing.T) {
 		if r.scom.writes > 2 {
 			t.Errorf("%d writes for 51 closes, want at most 2: the first that came, and the others", r.scom.writes)
 		}
-		r.end()
 	})
 }
 
 func TestWhatScomShowsAlreadyIsNotWritten(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.set(1, 255)
 		r.begin()
 		q := r.out.close(1)
@@ -48,13 +45,11 @@ func TestWhatScomShowsAlreadyIsNotWritten(t *testing.T) {
 			t.Errorf("reason %q of an alert that SCOM shows closed, want none", s.Reason)
 		}
 		r.wantStates(1)
-		r.end()
 	})
 }
 
 func TestCloseReopenCloseOfOneAlertArriveInOrderAndEachOnce(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.set(1, 0)
 		r.begin()
 		var asked []string
@@ -66,13 +61,11 @@ func TestCloseReopenCloseOfOneAlertArriveInOrderAndEachOnce(t *testing.T) {
 			r.want(q, RequestDone)
 		}
 		r.wantStates(1, 255, 0, 255, 0, 249, 255)
-		r.end()
 	})
 }
 
 func TestARowShownLateDoesNotPassForTheStateAskedFor(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		v := r.scom.set(1, 0)
 		r.begin()
 		r.out.close(1)
@@ -85,44 +78,40 @@ func TestARowShownLateDoesNotPassForTheStateAskedFor(t *testing.T) {
 		r.pass(time.Second)
 		r.want(q, RequestDone)
 		r.wantStates(1, 255, 0)
-		r.end()
 	})
 }
 
 func TestAWriteWhoseAnswerWasLostIsFoundAndNotRepeated(t *testing.T) {
 	for _, late := range []bool{false, true} {
-		t.Run(fmt.Sprint("reopened by a person meanwhile ", late), func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t)
-				r.scom.set(1, 0)
-				var lost atomic.Bool
-				r.scom.fate = func([]alert.ID, uint8) fate {
-					if !lost.Swap(true) {
-						return answerLost
-					}
-					return goesWell
+		runInBubble(t, fmt.Sprint("reopened by a person meanwhile ", late), func(t *testing.T) {
+			r := newRig(t)
+			r.scom.set(1, 0)
+			var lost atomic.Bool
+			r.scom.fate = func([]alert.ID, uint8) fate {
+				if !lost.Swap(true) {
+					return answerLost
 				}
-				r.begin()
-				q := r.out.close(1)
-				r.pass(time.Second)
-				if late {
-					r.scom.set(1, 0) // a person reopens the alert
-				}
-				if r.w.Status().Error == "" {
-					t.Error("the status does not say why nothing moves")
-				}
-				r.pass(2 * time.Minute)
-				r.want(q, RequestDone)
-				r.wantStates(1, 255)
-				r.end()
-			})
+				return goesWell
+			}
+			r.begin()
+			q := r.out.close(1)
+			r.pass(time.Second)
+			if late {
+				r.scom.set(1, 0) // a person reopens the alert
+			}
+			if r.w.Status().Error == "" {
+				t.Error("the status does not say why nothing moves")
+			}
+			r.pass(2 * time.Minute)
+			r.want(q, RequestDone)
+			r.wantStates(1, 255)
+			r.end()
 		})
 	}
 }
 
 func TestAWriteThatNeverArrivedIsRepeated(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		var tries atomic.Int32
 		r.scom.fate = func([]alert.ID, uint8) fate {
 			if tries.Add(1) <= 3 {
@@ -140,49 +129,45 @@ func TestAWriteThatNeverArrivedIsRepeated(t *testing.T) {
 		for _, q := range asked {
 			r.want(q, RequestDone)
 		}
-		r.end()
 	})
 }
 
 func TestANewTermLooksUpWhatTheOneBeforeMayHaveWritten(t *testing.T) {
 	for _, marks := range []bool{true, false} {
-		t.Run(fmt.Sprint("histories ", marks), func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t)
-				r.scom.noMarks = !marks
-				r.scom.set(1, 0)
-				r.scom.set(2, 0)
-				r.begin()
-				r.pass(time.Second)
-				r.out.fail = func([]RequestResult) error { return ErrTermOver } // the leader dies before the commit
-				q1, q2 := r.out.close(1), ""
-				r.pass(time.Second)
-				if err := <-r.done; !errors.Is(err, ErrTermOver) {
-					t.Fatalf("Run: %v, want that the term is over", err)
-				}
-				r.out.fail = nil
-				q2 = r.out.close(2)
-				if marks {
-					r.scom.set(1, 0) // reopened by a person: our close must not come again
-				}
-				r.begin()
-				r.pass(10 * time.Second)
-				r.want(q2, RequestDone)
-				if marks {
-					r.want(q1, RequestDone)
-				} else {
-					r.want(q1, RequestAlreadyDone) // the state alone decides
-				}
-				r.wantStates(1, 255)
-				r.end()
-			})
+		runInBubble(t, fmt.Sprint("histories ", marks), func(t *testing.T) {
+			r := newRig(t)
+			r.scom.noMarks = !marks
+			r.scom.set(1, 0)
+			r.scom.set(2, 0)
+			r.begin()
+			r.pass(time.Second)
+			r.out.fail = func([]RequestResult) error { return ErrTermOver } // the leader dies before the commit
+			q1, q2 := r.out.close(1), ""
+			r.pass(time.Second)
+			if err := <-r.done; !errors.Is(err, ErrTermOver) {
+				t.Fatalf("Run: %v, want that the term is over", err)
+			}
+			r.out.fail = nil
+			q2 = r.out.close(2)
+			if marks {
+				r.scom.set(1, 0) // reopened by a person: our close must not come again
+			}
+			r.begin()
+			r.pass(10 * time.Second)
+			r.want(q2, RequestDone)
+			if marks {
+				r.want(q1, RequestDone)
+			} else {
+				r.want(q1, RequestAlreadyDone) // the state alone decides
+			}
+			r.wantStates(1, 255)
+			r.end()
 		})
 	}
 }
 
 func TestARequestOfThisTermNeedsNoHistory(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.set(1, 0)
 		r.begin()
 		r.pass(time.Second)
@@ -192,13 +177,11 @@ func TestARequestOfThisTermNeedsNoHistory(t *testing.T) {
 		if r.scom.looked[id(1)] != 0 {
 			t.Error("a history was read, want none: nobody can have written it")
 		}
-		r.end()
 	})
 }
 
 func TestFiveThousandClosesWaitOutAnHourAndAreDrainedWithinTenSeconds(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.setFault(faultAll(alert.FaultTransport))
 		r.scom.perPoll, r.scom.perWrite = 20*time.Millisecond, 50*time.Millisecond
 		r.begin()
@@ -227,41 +210,37 @@ func TestFiveThousandClosesWaitOutAnHourAndAreDrainedWithinTenSeconds(t *testing
 		if r.w.Status().Error != "" {
 			t.Errorf("the status still says %q", r.w.Status().Error)
 		}
-		r.end()
 	})
 }
 
 // An outage halves the queries step by step, and may end at any of those sizes.
 func TestClosesShareTheirWritesAfterAnOutageOfAnyLength(t *testing.T) {
 	for failures := range 12 {
-		t.Run(fmt.Sprint(failures, " failed queries"), func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				r := newRig(t)
-				for n := range 1000 {
-					r.scom.set(n, 0)
-					r.out.close(n)
+		runInBubble(t, fmt.Sprint(failures, " failed queries"), func(t *testing.T) {
+			r := newRig(t)
+			for n := range 1000 {
+				r.scom.set(n, 0)
+				r.out.close(n)
+			}
+			r.scom.setFault(func(q alert.Query) error {
+				if r.scom.asked > failures {
+					return nil
 				}
-				r.scom.setFault(func(q alert.Query) error {
-					if r.scom.asked > failures {
-						return nil
-					}
-					return faultAll(alert.FaultTransport)(q)
-				})
-				r.begin()
-				r.pass(time.Hour)
-				if n := r.out.pending(); n != 0 || r.scom.writes > 20 {
-					t.Errorf("%d closes wait after %d writes, want none after at most 20", n, r.scom.writes)
-				}
-				r.end()
+				return faultAll(alert.FaultTransport)(q)
 			})
+			r.begin()
+			r.pass(time.Hour)
+			if n := r.out.pending(); n != 0 || r.scom.writes > 20 {
+				t.Errorf("%d closes wait after %d writes, want none after at most 20", n, r.scom.writes)
+			}
+			r.end()
 		})
 	}
 }
 
 // A request that came while SCOM was away has not waited since before it was there.
 func TestARequestWaitsSinceItCame(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.setFault(faultAll(alert.FaultTransport))
 		r.begin()
 		r.scom.set(1, 0)
@@ -277,13 +256,11 @@ func TestARequestWaitsSinceItCame(t *testing.T) {
 		}
 		r.scom.setFault(nil)
 		r.pass(time.Hour)
-		r.end()
 	})
 }
 
 func TestScomAwayForDaysParksNothing(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.set(1, 0)
 		var back atomic.Bool
 		r.scom.fate = func([]alert.ID, uint8) fate {
@@ -299,13 +276,11 @@ func TestScomAwayForDaysParksNothing(t *testing.T) {
 		back.Store(true)
 		r.pass(3 * time.Minute)
 		r.want(q, RequestDone)
-		r.end()
 	})
 }
 
 func TestAnAlertThatScomCannotChangeHoldsUpNoOther(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.fate = func(ids []alert.ID, _ uint8) fate {
 			for _, i := range ids {
 				if i == id(0) {
@@ -329,7 +304,6 @@ func TestAnAlertThatScomCannotChangeHoldsUpNoOther(t *testing.T) {
 		if s := r.w.Explain(r.out.Waiting(10)); len(s) != 1 || !strings.Contains(s[0], "the call to SCOM has failed") {
 			t.Errorf("the one that waits stands: %q", s)
 		}
-		r.end()
 	})
 }
 
@@ -357,8 +331,7 @@ func TestDrainFinishesTheWriteUnderWayAndBeginsNoOther(t *testing.T) {
 }
 
 func TestWhatScomHasTakenIsRecordedAlsoWhenTheContextEndsMeanwhile(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.set(1, 0)
 		r.begin()
 		r.pass(time.Second)
@@ -374,7 +347,6 @@ func TestWhatScomHasTakenIsRecordedAlsoWhenTheContextEndsMeanwhile(t *testing.T)
 		r.pass(2 * time.Second)
 		r.want(q, RequestDone)
 		r.wantStates(1, 255)
-		r.end()
 	})
 }
 
@@ -385,8 +357,7 @@ func TestEveryRequestIsSettledOrWaitsWhateverScomDoes(t *testing.T) {
 }
 
 func TestOnlyARequestForNewReopensAClosedAlert(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t)
+	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.set(1, alert.StateClosed)
 		r.begin()
 		resolve := r.out.ask(Request{Alert: id(1), State: alert.StateResolved})
@@ -397,6 +368,5 @@ func TestOnlyARequestForNewReopensAClosedAlert(t *testing.T) {
 		r.want(resolve, RequestAlreadyDone)
 		r.want(withTicket, RequestDone)
 		r.wantStates(1, 0)
-		r.end()
 	})
 }
