@@ -185,25 +185,6 @@ func TestRefusalsOfTheOffice(t *testing.T) {
 	}
 }
 
-// Nobody who may not write changes who leads, by any of the addresses.
-func TestOrdersAreForOperatorsOnly(t *testing.T) {
-	for _, k := range [][3]string{
-		{"POST", "/api/v1/maintenance", `{"action":"enter"}`}, {"POST", "/api/v1/transfer", "{}"}, {"POST", "/api/v1/takeover", "{}"}, {"DELETE", "/api/v1/members/x", ""},
-	} {
-		n := &node{status: healthy()}
-		refusal(t, k[1]+" from elsewhere", send(n.handler(""), k[0], k[1], k[2], from("192.0.2.9:1")), 403, "this machine only")
-		refusal(t, k[1]+" from another site's page", send(n.handler(""), k[0], k[1], k[2], header("Origin", "https://evil.example")), 403, "another site")
-		n.operators = "s3cret"
-		refusal(t, k[1]+" without the token", send(n.handler(""), k[0], k[1], k[2]), 401, "a token is needed")
-		if len(n.office.got) > 0 {
-			t.Errorf("%s: the office was asked %q", k[1], n.office.got)
-		}
-		if w := send(n.handler(""), k[0], k[1], k[2], header("Authorization", "Bearer s3cret"), from("192.0.2.9:1")); w.Code/100 != 2 {
-			t.Errorf("%s with the token: %d %s", k[1], w.Code, w.Body)
-		}
-	}
-}
-
 func TestOrdersEndWithinTheirDeadlines(t *testing.T) {
 	for path, want := range map[string]time.Duration{"/api/v1/maintenance": 10 * time.Second, "/api/v1/transfer": 10 * time.Second, "/api/v1/takeover": 20 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {

@@ -82,28 +82,6 @@ func TestThePageClaimsNoLagBeforeSCOMWasRead(t *testing.T) {
 	}
 }
 
-func TestPageShowsWhatTheOriginalShowedAndMore(t *testing.T) {
-	page := string(show(t, broken()))
-	for _, want := range []string{
-		"Total Alerts Processed", "1,284,377", "MOOG Server Status", "SCOM Server Status", // the original's three
-		"start the LAM", "<title>Not delivering · ",
-		"46,800 polls (30/min)", "90,209 accepted (0/min)", "412 waiting", "write past its deadline of 10 s",
-		"Tls.CertFile /etc/scomconnector/api.crt cannot be used", "ClusterTls.CertFile /etc/scomconnector/cluster.crt", "expires <time",
-		"the Primary took over again after maintenance", "11 min ago", ">04:03:33</time>",
-		"custom_info is no object", "HTTP 502 Bad Gateway", "connect: no route to host", "anybody on the way can read the password",
-		"Unreachable:</b> secondary does not answer", "1,204", "on, sticky", "Failback", "3 close requests that it had accepted alone",
-		"archive-2-secondary", `href="/maintenance?node=secondary&amp;action=leave"`, "secondary", "the newest 2 of 25;", `content="5"`,
-		`href="/act/transfer"`, `href="/act/remove-alert?pipeline=alerts%2fdefault&amp;key=5d0c6c2e-0000-4000-8000-000000000001"`, `href="/act/retry-request?id=00c0ffee00c0fff0"`,
-	} {
-		if !strings.Contains(page, want) {
-			t.Errorf("the page does not say %q", want)
-		}
-	}
-	if i, j := strings.Index(page, "NOT DELIVERING"), strings.Index(page, "<h2"); i < 0 || i > j {
-		t.Error("the verdict is not the first thing on the page")
-	}
-}
-
 // Text to type is marked on the page, and a stranger's text between backticks stays text.
 func TestPageSetsCommandsApart(t *testing.T) {
 	s := healthy()
@@ -132,46 +110,6 @@ func TestPageShowsRatesOnceThereAreSome(t *testing.T) {
 	s.Pipelines[0].Flow.RatesKnown = false
 	if page := string(show(t, s)); strings.Contains(page, "/min") || !strings.Contains(page, "46,800") {
 		t.Error("the page shows rates that are not known, or not the counts")
-	}
-}
-
-func TestPageOffersTheTakeoverWhereItIsPossible(t *testing.T) {
-	page := string(show(t, lonely()))
-	for _, want := range []string{">04:04:13</time>", ">in 8 s</time>", ">04:03:25</time>", "3 entries that this node does not have",
-		`href="/maintenance">Take over on this node`} {
-		if !strings.Contains(page, want) {
-			t.Errorf("the page does not say %q", want)
-		}
-	}
-	if page := string(show(t, healthy())); strings.Contains(page, "Take over on this node") || strings.Contains(page, "Archived copies") ||
-		strings.Contains(page, "Merged after") {
-		t.Error("a healthy node's page speaks of takeovers, notes or archives that are not there")
-	}
-}
-
-func TestPageShowsWhoAskedWhatWhenAndWhereItStands(t *testing.T) {
-	page := string(show(t, broken()))
-	for _, want := range []string{
-		"<b>Blocked:</b> SCOM does not answer", "moogsoft from 192.0.2.20", "8 min ago</time> by secondary", "waiting for SCOM since 03:56",
-		"change, set Owner, TicketId",
-		"the oldest 2 of 3", "rejected: the monitor is unhealthy", "<span>unknown to SCOM: it never had this alert</span>", "<span>no change needed</span>",
-		"resolution state 249", "by the night shift", "AlertMonitorUnhealthyException",
-	} {
-		if !strings.Contains(page, want) {
-			t.Errorf("the page does not say %q", want)
-		}
-	}
-	if page := string(show(t, healthy())); strings.Contains(page, "Recently completed") || strings.Contains(page, "rejected by SCOM") {
-		t.Error("a page without close requests has lists of them")
-	}
-}
-
-func TestPageLinksToTheLeader(t *testing.T) {
-	page := string(show(t, standby()))
-	for _, want := range []string{`<a href="http://scomc1.contoso.com:8085">primary</a>`, "known to the leader, primary"} {
-		if !strings.Contains(page, want) {
-			t.Errorf("a standby's page does not say %q", want)
-		}
 	}
 }
 

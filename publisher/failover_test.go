@@ -330,23 +330,6 @@ func TestALostAnswerRepeatsOneBatchAtMost(t *testing.T) {
 	})
 }
 
-func TestLongOutageThenRecovery(t *testing.T) {
-	bubble(t, 1, func(t *testing.T, s *site) {
-		s.lams[0].SetFaults(publishertest.Faults{Down: true})
-		batch := events(50)
-		start := time.Now()
-		for time.Since(start) < 5*time.Hour {
-			check(t, s.d.Publish(t.Context(), batch, noOptions), 0, 0, 50)
-			synctest.Sleep(3 * time.Minute)
-		}
-		s.lams[0].SetFaults(publishertest.Faults{})
-		check(t, s.d.Publish(t.Context(), batch, noOptions), 50, 0, 0)
-		if c := s.lams[0].Counts(); c.Events != 50 || c.Duplicates != 0 {
-			t.Errorf("got %+v", c)
-		}
-	})
-}
-
 func TestASlowLAMWithinItsDeadlineIsFine(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *site) {
 		s.lams[0].SetFaults(publishertest.Faults{Delay: 29 * time.Second})

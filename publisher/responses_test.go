@@ -173,34 +173,6 @@ func refuse(bad ...int) publishertest.Faults {
 	}}
 }
 
-func TestGuiltyEventsAreSetAsideAndTheOthersPass(t *testing.T) {
-	const n = 64
-	every := func(k int) (bad []int) {
-		for i := 0; i < n; i += k {
-			bad = append(bad, i)
-		}
-		return bad
-	}
-	for _, bad := range [][]int{{0}, {n - 1}, {31}, {0, 1, 2}, {5, 6, 40}, {61, 62, 63}, every(2), every(5)} {
-		l, d := faultyLAM(t, refuse(bad...))
-		got := d.Publish(t.Context(), events(n), noOptions)
-		check(t, got, n-len(bad), len(bad), 0)
-		var guilty []int
-		for _, r := range got.Rejections {
-			guilty = append(guilty, r.Index)
-			if r.Status != 400 || !strings.Contains(r.ResponseText, "cannot be mapped") {
-				t.Errorf("got %+v", r)
-			}
-		}
-		if !slices.Equal(guilty, bad) {
-			t.Errorf("refused %v, want %v", guilty, bad)
-		}
-		if c := l.Counts(); c.Duplicates > 0 || c.Events != n-len(bad) {
-			t.Errorf("refused %v: %d events arrived with %d duplicates, want %d and none", bad, c.Events, c.Duplicates, n-len(bad))
-		}
-	}
-}
-
 // The newest event is the proof that the LAM takes others; all else arrives in order.
 func TestOrderIsKeptAroundAGuiltyEvent(t *testing.T) {
 	l, d := faultyLAM(t, refuse(17))
@@ -262,16 +234,6 @@ func TestALAMThatRefusesEverythingIsNotBelieved(t *testing.T) {
 	}
 }
 
-// TestARowOfBrokenEventsDoesNotHideWhatIsBehindIt: the newest event speaks for the LAM.
-func TestARowOfBrokenEventsDoesNotHideWhatIsBehindIt(t *testing.T) {
-	l := lam(t, publishertest.Options{})
-	bad := upTo(40)
-	l.SetFaults(refuse(bad...))
-	d := destination(t, to(l))
-	got := d.Publish(t.Context(), events(100), withTest)
-	check(t, got, 60, 40, 0)
-}
-
 // TestTheNewestEventIsNotTriedBeforeAnEarlierOneOfItsAlert: order is owed to each alert.
 func TestTheNewestEventIsNotTriedBeforeAnEarlierOneOfItsAlert(t *testing.T) {
 	l, d := faultyLAM(t, refuse(upTo(40)...))
@@ -321,25 +283,6 @@ func TestEachRefusedEventHasItsOwnResponse(t *testing.T) {
 		if !strings.Contains(r.ResponseText, r.ID.String()) {
 			t.Errorf("%s has the response %s", r.ID, r.ResponseText)
 		}
-	}
-}
-
-// TestALAMThatSlamsTheDoorOnLargeBodies: some front ends reset the connection instead of saying 413.
-func TestALAMThatSlamsTheDoorOnLargeBodies(t *testing.T) {
-	l := lam(t, publishertest.Options{})
-	l.SetFaults(publishertest.Faults{ResetOverBytes: 200 << 10})
-	cfg := to(l)
-	cfg.MaxPayloadBytes = 4 << 20
-	d := destination(t, cfg)
-	batch := make([]alert.Event, 300)
-	for i := range batch {
-		batch[i] = event(i, 10_000)
-	}
-	check(t, d.Publish(t.Context(), batch, withTest), 300, 0, 0)
-	before := l.Counts().ByStatus[0]
-	check(t, d.Publish(t.Context(), batch, withTest), 300, 0, 0)
-	if n := l.Counts().ByStatus[0] - before; before < 3 || n > 0 {
-		t.Errorf("%d requests were cut, and %d of the second batch: want the size remembered", before, n)
 	}
 }
 

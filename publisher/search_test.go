@@ -46,7 +46,7 @@ func TestNoAnswerToOneEventStopsTheOthers(t *testing.T) {
 					reject.If = publishertest.ResetsOn(sql).If
 				}
 				l.SetFaults(publishertest.Faults{RejectRules: []publishertest.RejectRule{reject}})
-				for _, bad := range [][]int{{0}, {19}, {7}, {0, 19}, {17, 18, 19}, {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 19}} {
+				for _, bad := range [][]int{{0}, {19}, {7}, {0, 19}, {17, 18, 19}, {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 19}, {0, 2, 4, 6, 8, 10}} {
 					l.Reset()
 					got := s.d.Publish(t.Context(), guilty(20, bad...), withTest)
 					check(t, got, 20-len(bad), len(bad), 0)

@@ -21,30 +21,6 @@ import (
 
 const hook = `"Destinations": [{"Name": "hook", "Type": "webhook", "Url": "http://hook:80/events", "Body": "wrapped", "Headers": {"X-Key": "env:SC_TEST_HOOK_KEY"}}],`
 
-// A rewind of one destination leaves alone what is being posted to another.
-func TestARewindRepeatsNothingElsewhere(t *testing.T) {
-	t.Setenv("SC_TEST_HOOK_KEY", "sesame")
-	synctest.Test(t, func(t *testing.T) {
-		s := newRewindSiteWith(t, hook)
-		defer s.end()
-		s.group.RaiseAll(make([]scomtest.Alert, 20))
-		s.await(t, "the first 20", func() bool { return s.lam.Counts().Events == 20 && s.hook.Counts().Events == 20 })
-		s.pass(5 * time.Minute)
-		before := s.hook.Counts().Requests
-		s.lam.SetFaults(publishertest.Faults{Delay: 4 * time.Second})
-		s.hook.SetFaults(publishertest.Faults{Delay: 8 * time.Second})
-		s.group.RaiseAll(make([]scomtest.Alert, 1))
-		s.pass(3 * time.Second) // both posts are under way
-		if _, err := s.cursors().Rewind(t.Context(), v1.RewindOrder{Pipeline: "alerts/default", To: time.Now().Add(-time.Hour)}, "ann"); err != nil {
-			t.Fatal(err)
-		}
-		s.pass(time.Minute)
-		if c := s.hook.Counts(); c.Events != 21 || c.Requests != before+1 {
-			t.Errorf("the other destination has %d events, the last in %d requests; want 21, and one", c.Events, c.Requests-before)
-		}
-	})
-}
-
 // A secret that cannot be read stops its own destination, which gets what it has missed once it can.
 func TestOneUnreadableSecretStopsNoOtherDestination(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

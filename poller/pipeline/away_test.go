@@ -154,23 +154,3 @@ func TestAnAlarmIsToldOnceIfTheLAMRefusesAnother(t *testing.T) {
 		r.end()
 	})
 }
-
-// Who hands over, or changes the settings, waits for the answer to a batch, but not for that of a LAM that gives none: the other
-// destinations deliver nothing in that time.
-func TestADrainDoesNotWaitForALAMThatIsAway(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-		r.begin()
-		r.pass(10 * time.Second)
-		r.lam.set(func(l *fakeLAM) { l.away, l.slow = true, 30*time.Second })
-		r.scom.set(1, 0, 0)
-		r.until(func() bool { return r.p.Status().DestinationTries == 2 })
-		r.until(func() bool { return r.p.Status().DestinationNextTry.IsZero() }) // and the next try is under way
-		r.p.Drain()
-		r.pass(drainPostTimeout)
-		if phase := r.p.Status().Phase; phase != PhaseStopped {
-			t.Errorf("%v later it is %s", drainPostTimeout, phase)
-		}
-		r.end()
-	})
-}

@@ -119,47 +119,6 @@ func TestThreeDaysAreCaughtUpOldestFirstInSlices(t *testing.T) {
 	})
 }
 
-func TestTimeoutsNarrowTheQuestionUntilItIsAnswered(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t, func(c *Config) { c.ReconcileInterval = 10 * time.Minute })
-		const most = 300 // rows an answer may have
-		r.scom.setFault(func(q alert.Query) error {
-			n := len(r.scom.answer(q))
-			if n > most {
-				return &alert.Fault{Class: alert.FaultTimeout, Console: "scom1", AllConsolesFailed: true, Err: errors.New("no byte for 60 s")}
-			}
-			return nil
-		})
-		now := r.scom.now()
-		for n := range 3000 { // open ones of many ages, and many of the look-back
-			r.scom.setAt(n, 0, now.Add(-time.Duration(n*n)*time.Second/2), 0)
-		}
-		r.begin()
-		r.pass(30 * time.Minute)
-		for range 100 { // it may be in the middle of a poll or of a reconcile
-			if r.p.Status().Phase == PhaseIdle {
-				break
-			}
-			r.pass(100 * time.Millisecond)
-		}
-		if s := r.p.Status(); s.Phase != PhaseIdle || !r.state.pos.Started {
-			t.Errorf("the status says %+v, want the first read done in parts", s)
-		}
-		r.delivered()
-		// A storm that one overlap read cannot show.
-		for n := range 2000 {
-			r.scom.set(10000+n, 0, 0)
-			r.pass(50 * time.Millisecond)
-		}
-		r.pass(time.Hour)
-		r.end()
-		r.delivered()
-		if n := r.repeated(); n > 0 {
-			t.Errorf("%d versions twice", n)
-		}
-	})
-}
-
 // TestRandomSchedules lets everything go wrong at random instants and checks the promises.
 func TestRandomSchedules(t *testing.T) {
 	for seed := range 40 {

@@ -39,6 +39,9 @@ func TestTheLastPlacesOfTheDeliveredMapAreForNewErrors(t *testing.T) {
 		r.end()
 		r.delivered()
 		r.wantOwn("full 5", "full 0")
+		if n := r.repeated(); n > 0 {
+			t.Errorf("%d versions twice", n)
+		}
 	})
 }
 

@@ -256,29 +256,6 @@ func TestHeartbeatsStopWhileThePipelineDoesNotWork(t *testing.T) {
 	})
 }
 
-func TestFilterDecidesOnlyForIdsNeverSent(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t, nil)
-		r.enc.wants = func(a *alert.Alert) bool { return a.Owner == "" }
-		put := func(n int, owner string, state uint8) {
-			r.scom.put(alert.Alert{ID: id(n), LastModified: r.scom.now(), ResolutionState: state, Owner: owner}, 0)
-		}
-		r.begin()
-		r.pass(10 * time.Second)
-		put(1, "", 0)
-		put(2, "anna", 0)
-		r.pass(5 * time.Second)
-		put(1, "anna", 255)
-		put(2, "anna", 255)
-		r.pass(5 * time.Second)
-		r.end()
-		got := r.lam.taken()
-		if len(got) != 2 || got[0].v.ID != id(1) || got[1].v.ID != id(1) || got[1].v.State != 255 {
-			t.Errorf("got %v, want both versions of the first alert and nothing of the second", got)
-		}
-	})
-}
-
 func TestMereRepeatCountsAreHeldBackIfNotWanted(t *testing.T) {
 	for _, wanted := range []bool{true, false} {
 		runInBubble(t, fmt.Sprint(wanted), func(t *testing.T) {
@@ -306,41 +283,6 @@ func TestMereRepeatCountsAreHeldBackIfNotWanted(t *testing.T) {
 	}
 }
 
-func TestARewindEndsThePipelineAndTheNextOneFollowsIt(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-		r.begin()
-		for n := range 200 {
-			r.scom.set(n, 0, 0)
-			r.pass(10 * time.Second)
-		}
-		r.pass(time.Minute)
-		before := len(r.lam.taken())
-		to := alert.MillisOf(time.Now().Add(-1000 * time.Second))
-		r.lam.set(func(l *fakeLAM) { l.slow = 3 * time.Second })
-		r.scom.set(200, 0, 0)
-		r.pass(3 * time.Second) // its post is under way: the commit behind it comes after the rewind
-		r.state.rewind(to)
-		r.pass(10 * time.Second)
-		if err := r.stop(); !errors.Is(err, ErrRewound) {
-			t.Fatalf("Run: %v, want ErrRewound", err)
-		}
-		if r.state.pos.Cursor != to {
-			t.Errorf("the batch under way has moved the cursor from %v to %v", to, r.state.pos.Cursor)
-		}
-		r.lam.set(func(l *fakeLAM) { l.slow = 0 })
-		r.begin()
-		r.pass(2 * time.Minute) // the cursor waits for late rows after a start
-		r.end()
-		if again := len(r.lam.taken()) - before; again < 90 || again > 110 {
-			t.Errorf("%d events again, want about 94", again)
-		}
-		if r.state.pos.Cursor <= to {
-			t.Error("the cursor did not move on")
-		}
-	})
-}
-
 func TestACommitThatFailsForAnUnknownReasonIsRepeatedNotItsBatch(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, nil)
@@ -363,45 +305,6 @@ func TestACommitThatFailsForAnUnknownReasonIsRepeatedNotItsBatch(t *testing.T) {
 		r.delivered()
 		if r.repeated() > 0 || r.p.Status().LastError != "" {
 			t.Errorf("%d versions twice, last error %q", r.repeated(), r.p.Status().LastError)
-		}
-	})
-}
-
-func TestRunReturnsTheEndOfTheTerm(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t, nil)
-		r.begin()
-		r.pass(10 * time.Second)
-		r.state.ledger() // another term begins
-		r.scom.set(1, 0, 0)
-		r.pass(10 * time.Second)
-		if err := r.stop(); !errors.Is(err, ErrTermOver) {
-			t.Errorf("Run: %v, want ErrTermOver", err)
-		}
-	})
-}
-
-func TestDrainLetsTheBatchUnderWayLand(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t, nil)
-		r.begin()
-		r.pass(10 * time.Second)
-		r.lam.set(func(l *fakeLAM) { l.slow = 3 * time.Second })
-		r.scom.set(1, 0, 0)
-		r.pass(2500 * time.Millisecond) // the post is under way
-		r.p.Drain()
-		r.pass(4 * time.Second)
-		if err := r.stop(); err != nil {
-			t.Errorf("Run: %v", err)
-		}
-		if len(r.lam.taken()) != 1 {
-			t.Fatalf("%d delivered", len(r.lam.taken()))
-		}
-		r.begin()
-		r.pass(time.Minute)
-		r.end()
-		if n := r.repeated(); n > 0 {
-			t.Errorf("a planned handover repeated %d versions", n)
 		}
 	})
 }

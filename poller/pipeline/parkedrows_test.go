@@ -207,6 +207,10 @@ func TestWhatCannotBeParkedStopsNothing(t *testing.T) {
 		r.scom.broken = []alert.Row{{ID: id(77), Raw: []byte(`{}`), Err: errors.New("no time")}}
 		r.begin()
 		r.pass(time.Minute)
+		got := strings.Join(r.p.Status().Warnings, "\n")
+		if !strings.Contains(got, "`scomconnector parked list`") || !strings.Contains(got, "`scomconnector parked retry KEY`") {
+			t.Errorf("got %q, want what the commands can do", got)
+		}
 		before := r.p.Status().Cursor
 		for n := range 50 {
 			r.scom.set(n, 0, 0)
@@ -226,32 +230,5 @@ func TestWhatCannotBeParkedStopsNothing(t *testing.T) {
 		}
 		r.delivered()
 		r.all()
-	})
-}
-
-func TestAFullDeliveredMapHoldsNewAlertsAndLetsClosesPass(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-		r.state.room = 50
-		r.begin()
-		r.pass(10 * time.Second)
-		for n := range 80 {
-			r.scom.set(n, 0, 0)
-			r.pass(time.Second)
-		}
-		r.pass(2 * time.Minute)
-		if s := r.p.Status(); s.Blocked == "" || len(r.lam.taken()) != 50 {
-			t.Errorf("blocked %q, %d delivered, want 50", s.Blocked, len(r.lam.taken()))
-		}
-		for n := range 40 {
-			r.scom.set(n, 255, 0)
-		}
-		r.pass(10 * time.Minute)
-		r.end()
-		r.delivered()
-		r.wantOwn("full 5", "full 0")
-		if n := r.repeated(); n > 0 {
-			t.Errorf("%d versions twice", n)
-		}
 	})
 }

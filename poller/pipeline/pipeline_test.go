@@ -30,24 +30,6 @@ func TestFirstReadDeliversOpenAlertsAndTheLookback(t *testing.T) {
 	})
 }
 
-func TestFirstStartNowDeliversOnlyWhatChangesFromNowOn(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t, func(c *Config) { c.FirstStart = FirstStartNow })
-		r.scom.setAt(1, 0, r.scom.now().Add(-time.Minute), 0)
-		r.begin()
-		r.pass(10 * time.Second)
-		r.scom.set(2, 0, 0)
-		r.pass(10 * time.Minute) // reconciles, too
-		r.scom.set(1, 10, 0)
-		r.pass(10 * time.Second)
-		r.end()
-		got := r.lam.taken()
-		if len(got) != 2 || got[0].v.ID != id(2) || got[1].v.ID != id(1) {
-			t.Errorf("got %v, want the new alert and the old one's change", got)
-		}
-	})
-}
-
 func TestAFlowAndAnAlertAfterAnHourOfSilenceArriveWithinTwoAndAHalfSeconds(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, nil)

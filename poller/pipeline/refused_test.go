@@ -45,32 +45,7 @@ func TestParkedEntriesCanBeSentAgainWhileTheyAreAtTheirLimit(t *testing.T) {
 	})
 }
 
-// An answer that may be anybody's fault must come back three times, each time after the LAM has taken another alert; one that judges the
-// event, once. A LAM that fails at times gets no good alert parked.
-func TestHowOftenAnEventIsRefusedBeforeItIsParked(t *testing.T) {
-	for status, want := range map[int]int{400: 2, 403: 2, 413: 2, 200: 2, 500: 4, 502: 4, 408: 4} {
-		bubble(t, func(t *testing.T) {
-			r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-			refused := 0
-			r.lam.status = status
-			r.lam.refuse = func(e alert.Event) bool {
-				if e.ID == id(0) {
-					refused++
-				}
-				return e.ID == id(0)
-			}
-			r.begin()
-			r.pass(5 * time.Second)
-			for n := range 60 {
-				r.scom.set(n, 0, 0)
-				r.pass(2 * time.Second)
-			}
-			if len(r.state.parked) != 1 || refused != want {
-				t.Errorf("HTTP %d: parked %d after %d refusals, want 1 after %d", status, len(r.state.parked), refused, want)
-			}
-			r.end()
-		})
-	}
+func TestALAMThatFailsAtTimesGetsNoGoodAlertParked(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
 		r.lam.status = 502

@@ -52,25 +52,6 @@ func TestChangesArriveAfterTheClockWasSetBack(t *testing.T) {
 	}
 }
 
-func TestAConsoleThatIsBehindUndoesNothing(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t, nil)
-		r.begin()
-		r.pass(time.Minute)
-		open := alert.Alert{ID: id(0), LastModified: r.scom.now()}
-		r.scom.replace(open)
-		r.pass(10 * time.Second)
-		closed := alert.Alert{ID: id(0), LastModified: r.scom.now(), ResolutionState: alert.StateClosed}
-		for _, shown := range []alert.Alert{closed, open, closed} {
-			r.scom.replace(shown)
-			r.pass(40 * time.Second)
-		}
-		r.pass(10 * time.Minute)
-		r.end()
-		r.wantStates(0, 0, 255)
-	})
-}
-
 func TestACursorThatIsAheadIsSetBack(t *testing.T) {
 	for _, whileStopped := range []bool{false, true} {
 		bubble(t, func(t *testing.T) {

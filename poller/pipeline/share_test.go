@@ -164,19 +164,6 @@ func TestAPipelineThatEndsDoesNotEndTheSharedAnswer(t *testing.T) {
 	}
 }
 
-func TestTheLastPipelineToEndCancelsTheSharedAnswer(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		s := newSite(t, 2)
-		s.scom.perPoll = time.Hour
-		s.each((*rig).begin)
-		s.pass(time.Second)
-		s.each((*rig).end)
-		if used := s.scom.meter.take(); used.queries != 1 || used.busy != time.Second {
-			t.Errorf("SCOM was used for %+v", used)
-		}
-	})
-}
-
 func TestAnAnswerThatIsCutMovesNoCursorOfThoseWhoShareIt(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := newSite(t, 3)

@@ -11,27 +11,6 @@ import (
 	"scomconnector/poller/alert"
 )
 
-func TestTheEndOfAnOutageCountsTheBatchThatEndedIt(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-		r.begin()
-		r.pass(10 * time.Second)
-		r.lam.set(func(l *fakeLAM) { l.away = true })
-		for n := range 5 {
-			r.scom.set(n, 0, 0)
-		}
-		r.pass(20 * time.Minute)
-		r.lam.set(func(l *fakeLAM) { l.away = false })
-		r.pass(10 * time.Minute)
-		r.end()
-		r.delivered()
-		r.wantOwn("lam-outage 5", "lam-outage 0")
-		if !slices.ContainsFunc(r.enc.told, func(d string) bool { return strings.Contains(d, "; 5 alert changes arrived late") }) {
-			t.Errorf("told %q, want 5 late changes", r.enc.told)
-		}
-	})
-}
-
 // Before SCOM was read to its end for the first time nobody knows how far behind that is, also where it has answered a question already.
 func TestTheLagIsNotKnownBeforeTheFirstWholeAnswer(t *testing.T) {
 	bubble(t, func(t *testing.T) {
@@ -367,21 +346,6 @@ func TestTheLedgerCountsWhatTheLAMHasTaken(t *testing.T) {
 	})
 }
 
-func TestTextsNameCommandsThatExist(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-		r.state.maxPark = 0
-		r.scom.broken = []alert.Row{{ID: id(77), Raw: []byte(`{}`), Err: errors.New("no time")}}
-		r.begin()
-		r.pass(time.Minute)
-		got := strings.Join(r.p.Status().Warnings, "\n")
-		if !strings.Contains(got, "`scomconnector parked list`") || !strings.Contains(got, "`scomconnector parked retry KEY`") {
-			t.Errorf("got %q, want what the commands can do", got)
-		}
-		r.end()
-	})
-}
-
 // What went through is counted step by step: what is tried again counts as sent again, and our own events count nowhere.
 func TestFlowCountsEachStep(t *testing.T) {
 	bubble(t, func(t *testing.T) {
@@ -404,5 +368,10 @@ func TestFlowCountsEachStep(t *testing.T) {
 			t.Errorf("once it is back: %+v, %d undelivered; want 5 read and accepted", f, back.Undelivered)
 		}
 		r.end()
+		r.delivered()
+		r.wantOwn("lam-outage 5", "lam-outage 0")
+		if !slices.ContainsFunc(r.enc.told, func(d string) bool { return strings.Contains(d, "; 5 alert changes arrived late") }) {
+			t.Errorf("told %q, want 5 late changes, including the batch that ended the outage", r.enc.told)
+		}
 	})
 }

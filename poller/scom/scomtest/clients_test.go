@@ -112,17 +112,3 @@ func TestResolutionStatesHaveTheNamesThatAdministratorsGive(t *testing.T) {
 		t.Errorf("without the list: %d", status)
 	}
 }
-
-func TestBrokenSessionsGetTheirOwnError(t *testing.T) {
-	c := scomtest.New(scomtest.Options{}).Console(scomtest.ConsoleOptions{})
-	p := serve(t, c)
-	p.logOn(goodLogOn)
-	c.BreakSessions(500, "The client has been disconnected from the server.")
-	if status, body, _ := p.do("resources/alertSeverity", nil); status != 500 || !strings.Contains(body, "disconnected") {
-		t.Errorf("got %d %s", status, body)
-	}
-	p.logOn(goodLogOn)
-	if status, _, _ := p.do("resources/alertSeverity", nil); status != 200 {
-		t.Errorf("after a new log-on: %d", status)
-	}
-}

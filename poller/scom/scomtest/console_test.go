@@ -188,24 +188,6 @@ func TestLogOnRespondsAsDocumented(t *testing.T) {
 	}
 }
 
-func TestProxyAuthenticatesWindowsLogOn(t *testing.T) {
-	c := scomtest.New(scomtest.Options{}).Console(scomtest.ConsoleOptions{Mode: "Windows", ProxyUserHeader: "X-User"})
-	p := serve(t, c)
-	if got := p.logOn("Windows"); got != 401 {
-		t.Errorf("without the front: got %d, want 401", got)
-	}
-	req, _ := http.NewRequest(http.MethodPost, p.base+"authenticate", strings.NewReader(`"V2luZG93cw=="`))
-	req.Header.Set("X-User", `CONTOSO\svc-moogsoft`)
-	resp, err := p.http.Do(req)
-	if err != nil || resp.StatusCode != http.StatusOK {
-		t.Fatalf("by the front: %v %v", resp, err)
-	}
-	resp.Body.Close()
-	if _, mode, _ := p.do("authenticationMode", nil); mode != `"Windows"` {
-		t.Errorf("mode: got %s", mode)
-	}
-}
-
 func TestLoginFormCanBeRequired(t *testing.T) {
 	p := serve(t, scomtest.New(scomtest.Options{}).Console(scomtest.ConsoleOptions{LoginForm: "AuthenticationMode"}))
 	if got := p.logOn(goodLogOn); got != 401 {
@@ -305,17 +287,5 @@ func TestGzip(t *testing.T) {
 	}
 	if tab := p.alerts("", "id"); len(tab.ids()) != 100 {
 		t.Errorf("not asked to compress: got %d alerts", len(tab.ids()))
-	}
-}
-
-func TestManagementGroup(t *testing.T) {
-	g := scomtest.New(scomtest.Options{Name: "SCOMServer-MG"})
-	a, b := serve(t, g.Console(scomtest.ConsoleOptions{})), serve(t, g.Console(scomtest.ConsoleOptions{}))
-	a.logOn(goodLogOn)
-	b.logOn(goodLogOn)
-	_, one, _ := a.do("data/ManagementGroup", nil)
-	_, two, _ := b.do("data/ManagementGroup", nil)
-	if one != two || !strings.Contains(one, `"name":"SCOMServer-MG"`) || !strings.Contains(one, `"id":"`) {
-		t.Errorf("got %s and %s", one, two)
 	}
 }

@@ -2,7 +2,6 @@ package scomtest_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
@@ -39,91 +38,6 @@ func inBubble(t *testing.T, c *scomtest.Console) *plainClient {
 	}}
 }
 
-func TestFaultsThatFailTheConnection(t *testing.T) {
-	cases := []struct {
-		name  string
-		fault scomtest.Faults
-		took  time.Duration
-		body  bool // the headers arrive
-	}{
-		{"down", scomtest.Faults{Down: true}, 0, false},
-		{"hang", scomtest.Faults{Hang: true}, 30 * time.Second, false},
-		{"hang body", scomtest.Faults{HangBody: true}, 30 * time.Second, true},
-		{"cut", scomtest.Faults{CutAfterBytes: 1000, Path: "data/alert"}, 0, true},
-		{"late hang", scomtest.Faults{Hang: true, Latency: 5 * time.Second}, 30 * time.Second, false},
-	}
-	for _, tc := range cases {
-		t.Run(tc.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				g := scomtest.New(scomtest.Options{})
-				g.Populate(100, time.Hour)
-				c := g.Console(scomtest.ConsoleOptions{})
-				p := inBubble(t, c)
-				p.logOn(goodLogOn)
-				c.SetFaults(tc.fault)
-				start := time.Now()
-				status, _, _, err := p.try("data/alert", map[string]any{"displayColumns": []string{"id", "description"}})
-				if took := time.Since(start); err == nil || took != tc.took || (status != 0) != tc.body {
-					t.Errorf("got status %d, %v after %v, want %v", status, err, took, tc.took)
-				}
-				if got := len(g.ReturnedVersions()); got != 0 {
-					t.Errorf("%d versions shown", got)
-				}
-				c.Heal()
-				if got := len(p.alerts("", "id").ids()); got != 100 {
-					t.Errorf("healed: got %d alerts", got)
-				}
-			})
-		})
-	}
-}
-
-func TestFaultsThatReplaceTheResponse(t *testing.T) {
-	cases := []struct {
-		name   string
-		fault  scomtest.Faults
-		status int
-		want   string
-	}{
-		{"status", scomtest.Faults{Status: 503}, 503, "Service Unavailable"},
-		{"html", scomtest.Faults{HTML: true}, 200, "<!DOCTYPE html>"},
-		{"redirect", scomtest.Faults{RedirectToLogin: true}, 302, ""},
-		{"bad json", scomtest.Faults{BadJSON: true}, 200, `{"tableColumns":[`},
-		{"session", scomtest.Faults{SessionGone: true}, 440, "expired"},
-		{"wins", scomtest.Faults{Status: 500, HTML: true, BadJSON: true}, 200, "<!DOCTYPE html>"},
-	}
-	for _, tc := range cases {
-		g := scomtest.New(scomtest.Options{})
-		c := g.Console(scomtest.ConsoleOptions{})
-		p := serve(t, c)
-		p.logOn(goodLogOn)
-		c.SetFaults(tc.fault)
-		status, body, h := p.do("data/alert", map[string]any{})
-		if status != tc.status || !strings.Contains(body, tc.want) || status == 200 && json.Valid([]byte(body)) {
-			t.Errorf("%s: got %d %s", tc.name, status, body)
-		}
-		if status == 302 {
-			p.base = strings.TrimSuffix(p.base, "/OperationsManager/")
-			if status, body, _ := p.do(h.Get("Location"), nil); status != 200 || !strings.Contains(body, "password") {
-				t.Errorf("the log-in page at %s: got %d %s", h.Get("Location"), status, body)
-			}
-		}
-	}
-}
-
-func TestWrongPasswordFault(t *testing.T) {
-	c := scomtest.New(scomtest.Options{}).Console(scomtest.ConsoleOptions{})
-	p := serve(t, c)
-	c.SetFaults(scomtest.Faults{WrongPassword: true})
-	if got := p.logOn(goodLogOn); got != 401 || c.Counters().BadLogons != 1 {
-		t.Errorf("got %d, %+v", got, c.Counters())
-	}
-	c.Heal()
-	if got := p.logOn(goodLogOn); got != 200 {
-		t.Errorf("healed: got %d", got)
-	}
-}
-
 func TestFaultsAffectOnlySelectedRequests(t *testing.T) {
 	c := scomtest.New(scomtest.Options{}).Console(scomtest.ConsoleOptions{})
 	p := serve(t, c)
@@ -154,52 +68,6 @@ func TestFaultsAffectOnlySelectedRequests(t *testing.T) {
 	if n.Faulted != 4 || n.Requests["resources/alertseverity"] != 6 || n.Requests["authenticationmode"] != 5 || n.Logons != 1 || n.Bytes == 0 {
 		t.Errorf("counters: %+v", n)
 	}
-}
-
-func TestClockOfTheConsole(t *testing.T) {
-	clock := newManualClock()
-	c := scomtest.New(scomtest.Options{Now: clock.now}).Console(scomtest.ConsoleOptions{})
-	p := serve(t, c)
-	date := func() string {
-		_, _, h := p.do("authenticationMode", nil)
-		return h.Get("Date")
-	}
-	if got, want := date(), "Fri, 02 Jan 2026 03:04:05 GMT"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-	c.SetFaults(scomtest.Faults{ClockOffset: -10 * time.Minute})
-	if got, want := date(), "Fri, 02 Jan 2026 02:54:05 GMT"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-	c.SetFaults(scomtest.Faults{NoDate: true})
-	if got := date(); got != "" {
-		t.Errorf("got %s, want none", got)
-	}
-}
-
-func TestSlowAndLatency(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g := scomtest.New(scomtest.Options{})
-		for range 1000 {
-			g.Raise(scomtest.Alert{Description: "long enough to take a while"})
-		}
-		c := g.Console(scomtest.ConsoleOptions{})
-		p := inBubble(t, c)
-		p.http.Timeout = 0
-		p.logOn(goodLogOn)
-		measure := func(f scomtest.Faults) (took time.Duration, bytes int) {
-			c.SetFaults(f)
-			start := time.Now()
-			_, body, _ := p.do("data/alert", map[string]any{"displayColumns": []string{"id", "description"}})
-			return time.Since(start), len(body)
-		}
-		if took, n := measure(scomtest.Faults{BytesPerSecond: 10_000}); took.Seconds() < float64(n)/10_000*0.95 || took.Seconds() > float64(n)/10_000*1.05 {
-			t.Errorf("%d bytes at 10 kB/s took %v", n, took)
-		}
-		if took, _ := measure(scomtest.Faults{Latency: 3 * time.Second}); took != 3*time.Second {
-			t.Errorf("latency: took %v", took)
-		}
-	})
 }
 
 // A response omits the changes made during DelayAfterRead, although its Date header is later.

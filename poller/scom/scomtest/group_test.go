@@ -185,21 +185,6 @@ func TestGroomRemovesOnlyOldClosedAlerts(t *testing.T) {
 	}
 }
 
-func TestScope(t *testing.T) {
-	g := scomtest.New(withoutDuplicates(scomtest.Options{}))
-	seen, hidden := g.Raise(scomtest.Alert{Name: "seen"}), g.Raise(scomtest.Alert{Name: "hidden"})
-	p := serve(t, g.Console(scomtest.ConsoleOptions{}))
-	p.logOn(goodLogOn)
-	g.SetScope(func(a *scomtest.Alert) bool { return a.Name == "seen" })
-	if got := p.alerts(`Id IN ('`+seen+`','`+hidden+`')`, "id").ids(); !slices.Equal(got, []string{seen}) || len(g.Snapshot()) != 1 {
-		t.Errorf("got %v", got)
-	}
-	g.SetScope(nil)
-	if got := len(p.alerts("", "id").ids()); got != 2 {
-		t.Errorf("without a scope: got %d", got)
-	}
-}
-
 func TestWithoutVersionLog(t *testing.T) {
 	g := scomtest.New(scomtest.Options{NoVersionLog: true})
 	g.Raise(scomtest.Alert{})

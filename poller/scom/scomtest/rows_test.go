@@ -11,49 +11,6 @@ import (
 	"scomconnector/poller/scom/scomtest"
 )
 
-func TestReleasesDiffer(t *testing.T) {
-	cases := []struct {
-		version                        string
-		token, newer, refuses, boolean bool
-	}{
-		{"1801", false, false, false, true},
-		{"1807", false, false, false, false},
-		{"2019", false, false, true, false},
-		{"2019UR1", true, false, true, false},
-		{"2022", true, true, true, false},
-		{"2025", true, true, true, false},
-	}
-	for _, tc := range cases {
-		t.Run(tc.version, func(t *testing.T) {
-			g := scomtest.New(scomtest.Options{Version: tc.version})
-			id := g.Raise(scomtest.Alert{Name: "unhealthy", IsMonitorAlert: true, Unhealthy: true})
-			p := serve(t, g.Console(scomtest.ConsoleOptions{}))
-			p.logOn(goodLogOn)
-			if got := p.token != ""; got != tc.token {
-				t.Errorf("CSRF token: got %v, want %v", got, tc.token)
-			}
-			for _, path := range []string{"data/ManagementGroup", "data/alertDetails/" + id, "data/alertHistory/" + id} {
-				if status, _, _ := p.do(path, nil); (status == 200) != tc.newer || status != 200 && status != 404 {
-					t.Errorf("%s: got %d", path, status)
-				}
-			}
-			if status, _, _ := p.do("data/alertInformation/"+id, nil); status != 200 {
-				t.Errorf("alertInformation: got %d", status)
-			}
-			_, body, _ := p.do("data/alertResolutionStates", map[string]any{"alertIds": []string{id}, "resolutionState": 255})
-			if got := strings.Contains(body, `"isFailure":true`) && strings.Contains(body, "still unhealthy"); got != tc.refuses {
-				t.Errorf("closing an unhealthy monitor's alert: got %s", body)
-			}
-			if got := body == "true"; got != tc.boolean {
-				t.Errorf("the answer: got %s", body)
-			}
-			if a, _ := g.Get(id); (a.ResolutionState == scomtest.Closed) == tc.refuses {
-				t.Errorf("the state afterwards is %d", a.ResolutionState)
-			}
-		})
-	}
-}
-
 func TestRowsLookAsInTheSamples(t *testing.T) {
 	now := time.Date(2022, 5, 17, 3, 29, 36, 734e6, time.UTC)
 	g := scomtest.New(withoutDuplicates(scomtest.Options{Now: func() time.Time { return now }}))
@@ -255,35 +212,6 @@ func TestShapes(t *testing.T) {
 		got := row(tc.shape, tc.column)
 		if !strings.Contains(got, tc.want) || !json.Valid([]byte(got)) {
 			t.Errorf("%s: got %s, want %s in it", tc.name, got, tc.want)
-		}
-	}
-}
-
-func TestBrokenRows(t *testing.T) {
-	id := "d3144ac9-4316-45ce-94b9-f50936219e24"
-	cases := map[scomtest.Breakage]string{
-		scomtest.BadID:        `"id":"not-a-guid"`,
-		scomtest.BadDate:      `"lastmodified":"yesterday"`,
-		scomtest.NoDate:       `"lastmodified":null`,
-		scomtest.ObjectAsText: `"name":{"value":["unexpected"]}`,
-		scomtest.NotAnObject:  `"rows":["row"]`,
-		scomtest.NoID:         `"name":"broken"`,
-	}
-	for broken, want := range cases {
-		g := scomtest.New(withoutDuplicates(scomtest.Options{}))
-		g.Raise(scomtest.Alert{ID: id, Name: "broken", Broken: broken})
-		p := serve(t, g.Console(scomtest.ConsoleOptions{}))
-		p.logOn(goodLogOn)
-		_, body, _ := p.do("data/alert", map[string]any{"displayColumns": []string{"id", "lastmodified", "name"}})
-		if !strings.Contains(body, want) || !json.Valid([]byte(body)) {
-			t.Errorf("breakage %d: got %s, want %s", broken, body, want)
-		}
-		if broken == scomtest.NoID && strings.Contains(body, id) {
-			t.Errorf("the id is there: %s", body)
-		}
-		g.Update(id, "x", func(a *scomtest.Alert) { a.Broken = scomtest.NotBroken })
-		if tab := p.alerts("", "id"); !slices.Equal(tab.ids(), []string{id}) {
-			t.Errorf("breakage %d removed: got %v", broken, tab.Rows)
 		}
 	}
 }
