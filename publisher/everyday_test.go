@@ -22,6 +22,7 @@ import (
 	"scomconnector/publisher/slack"
 	"scomconnector/publisher/types"
 	"scomconnector/publisher/webhook"
+	"scomconnector/test/testmain"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -179,7 +180,8 @@ func TestAWebhooksOwnMappingIsAllThatItGets(t *testing.T) {
 }
 
 // Most shapes show only the beginning of some texts, so that cutting those saves nothing.
-func TestNoLengthOfItsTextsParksAnAlert(t *testing.T) {
+func TestNoLengthOfItsTextsParksAnAlert_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, m := range messageTypes {
 		for _, limit := range []int{10_000, normalise.MaxEventBytes} {
 			n := must(normalise.Compile(normalise.Config{Shape: m.shape, MaxEventBytes: limit, WebConsole: "https://scom.contoso.com"}))

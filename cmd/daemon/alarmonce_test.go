@@ -12,9 +12,11 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/pipenet"
+	"scomconnector/test/testmain"
 )
 
 func TestAReceiverThatCannotDropDuplicatesGetsTheNoLeaderAlarmOnce(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, c := range map[string]struct {
 		keys   string
 		clears int32

@@ -15,6 +15,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/pipenet"
+	"scomconnector/test/testmain"
 )
 
 // What happens to one destination costs no other one anything.
@@ -151,7 +152,8 @@ func TestOneEventAtATimeIsRecordedSoon(t *testing.T) {
 }
 
 // While a destination hangs, the others go on with changed settings at once.
-func TestADestinationThatHangsDelaysNoChangeOfSettings(t *testing.T) {
+func TestADestinationThatHangsDelaysNoChangeOfSettings_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Setenv("SC_TEST_HOOK_KEY", "sesame")
 	synctest.Test(t, func(t *testing.T) {
 		s := newRewindSiteWith(t, hook)

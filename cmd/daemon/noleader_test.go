@@ -17,6 +17,7 @@ import (
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/poller/kit/wording"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 // defaultPatience is the default of OutageAlertAfter.
@@ -138,7 +139,8 @@ func TestTheNoLeaderAlarmOutlivesTheProcess(t *testing.T) {
 }
 
 // Without a leader, a restarted node has the state of its last snapshot, or none.
-func TestARestartedNodeSendsTheNoLeaderAlarmWithTheLastSettings(t *testing.T) {
+func TestARestartedNodeSendsTheNoLeaderAlarmWithTheLastSettings_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, snapshot := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			wire, lam := serveLAM(t)

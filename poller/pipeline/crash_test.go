@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/test/testmain"
 )
 
 // The reading position belongs to the term: the same node loses and regains leadership while the LAM
@@ -121,6 +122,7 @@ func TestThreeDaysAreCaughtUpOldestFirstInSlices(t *testing.T) {
 
 // TestRandomSchedules lets everything go wrong at random instants and checks the promises.
 func TestRandomSchedules(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for seed := range 40 {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			bubble(t, func(t *testing.T) { schedule(t, uint64(seed)) })

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/test/testmain"
 )
 
 func TestTheFilterIsCountedByAlertAndNotByRow(t *testing.T) {
@@ -71,6 +72,7 @@ func TestTheFiltersMemoryForgetsWhatSCOMShowsNoLonger(t *testing.T) {
 }
 
 func TestAReconcileEvaluatesAFilteredRowAgainOnlyIfItDiffers(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	bubble(t, func(t *testing.T) {
 		s := newSite(t, 2)
 		var evaluated atomic.Int64

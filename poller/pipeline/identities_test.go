@@ -8,6 +8,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/publisher/normalise"
+	"scomconnector/test/testmain"
 )
 
 // called is what Moogsoft finds an alert by.
@@ -31,6 +32,7 @@ func callings(t *testing.T, l *fakeLAM) (all []called) {
 
 // The close of an alert that SCOM has removed must reach it, whatever it is called in Moogsoft, and make no other one there.
 func TestTheCloseOfARemovedAlertReachesIt(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	const (
 		sentNow  = iota // by the term in which it vanishes
 		shownNow        // sent by an earlier one, shown by a pass of this one

@@ -10,6 +10,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/lists"
+	"scomconnector/test/testmain"
 )
 
 // fakeMutes are immutable mutes. Each has the ID of the alert name that it selects, or selects all
@@ -64,7 +65,8 @@ func (r *rig) readsOfAllAlerts() (n int) {
 	return n
 }
 
-func TestANewMuteWithdrawsQueuedEventsWithoutAReadOfAllAlerts(t *testing.T) {
+func TestANewMuteWithdrawsQueuedEventsWithoutAReadOfAllAlerts_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	bubble(t, func(t *testing.T) {
 		r := newPager(t, nil)
 		r.raiseNamed(0, 2000, "disk", alert.Warning)

@@ -9,6 +9,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/window"
+	"scomconnector/test/testmain"
 )
 
 func TestReconcileFindsWhatTheDeltasNeverShowed(t *testing.T) {
@@ -322,7 +323,8 @@ func TestAReconcileNamesAdjacentUnreadableSecondsOnce(t *testing.T) {
 	})
 }
 
-func TestAReconcileThatCannotAskByIDIsAWarning(t *testing.T) {
+func TestAReconcileThatCannotAskByIDIsAWarning_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, class := range []alert.FaultClass{alert.FaultTimeout, alert.FaultTransport} {
 		runInBubble(t, class.String(), func(t *testing.T) {
 			r := newRig(t, nil)

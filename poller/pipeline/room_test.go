@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/test/testmain"
 )
 
 // fullRig runs with a delivered map whose 50 places are taken by the open alerts 0 to 49.
@@ -84,6 +85,7 @@ func TestASliceOfMoreEventsThanThereIsRoomForLosesNone(t *testing.T) {
 }
 
 func TestRandomChangesAndTermsAtAFullMapLoseNothing(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for seed := range uint64(20) {
 		runInBubble(t, fmt.Sprint("seed=", seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, seed))

@@ -8,7 +8,7 @@ import (
 	"scomconnector/test/testmain"
 )
 
-func TestManyPipelinesCostSCOMAsMuchAsOne(t *testing.T) {
+func TestManyPipelinesCostSCOMAsMuchAsOne_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	last := func(s *site) *rig { return s.all[len(s.all)-1] }
 	// Each history ends with the time that is measured.
@@ -83,7 +83,8 @@ func TestManyPipelinesCostSCOMAsMuchAsOne(t *testing.T) {
 	}
 }
 
-func TestASlowDestinationLeavesTheSharedReadAndJoinsAgain(t *testing.T) {
+func TestASlowDestinationLeavesTheSharedReadAndJoinsAgain_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	bubble(t, func(t *testing.T) {
 		s := newSite(t, 3)
 		slow := s.all[0] // its Source is the likeliest to read for all

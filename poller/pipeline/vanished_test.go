@@ -5,9 +5,11 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/test/testmain"
 )
 
 func TestNoDestinationClosesVanishedAlertsWhileAnyWaitsForAConfirmation(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	bubble(t, func(t *testing.T) {
 		shared := &Shared{}
 		all := newRig(t, func(c *Config) { c.ReconcileInterval = 24 * time.Hour })
@@ -49,6 +51,7 @@ func TestADestinationAsksIfMostOfItsAlertsVanish(t *testing.T) {
 }
 
 func TestAConfirmationCoversOnlyTheAlertsThatWereCounted(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, counted := range map[string]int{"none": 0, "some": 30, "more than a pass asks for": maxAbsentPerPass + 300} {
 		runInBubble(t, name, func(t *testing.T) {
 			r := newRig(t, nil)

@@ -21,6 +21,7 @@ import (
 	"scomconnector/poller/rejections"
 	"scomconnector/publisher"
 	"scomconnector/test/pipenet"
+	"scomconnector/test/testmain"
 )
 
 type ticket struct {
@@ -356,6 +357,7 @@ func TestA404ToAPrecautionIsDone(t *testing.T) {
 }
 
 func TestMoreRefusedClosesThanCanBeSetAsideStopNoOtherAlert(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withTickets(t, "storm", func(r *rig, h *tickets) {
 		const storm = rejections.MaxEvents + 50
 		r.setRange(0, storm, 0)

@@ -7,10 +7,12 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 // Each poll needs a log-on here, so any pause of the shared account would fail one.
-func TestAStandbyThatRefusesTheAccountDoesNotStopTheConsoleInUse(t *testing.T) {
+func TestAStandbyThatRefusesTheAccountDoesNotStopTheConsoleInUse_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, ntlm := range map[string]*scomtest.NTLMOptions{"network": nil, "windows": {EachRequest: true}} {
 		runInBubble(t, name, func(t *testing.T) {
 			w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{NTLM: ntlm}, {NTLM: ntlm}}, func(c *Config) {

@@ -9,6 +9,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 var databaseFaults = []string{
@@ -111,7 +112,8 @@ func TestADisconnectedSessionIsReplacedSoonAfterAFailedLogOn(t *testing.T) {
 	})
 }
 
-func TestADeadSessionIsReplacedSoonAfterALongOutage(t *testing.T) {
+func TestADeadSessionIsReplacedSoonAfterALongOutage_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for thrown, then := range map[string]func(*world){
 		"UnknownDatabaseException": func(w *world) { time.Sleep(15 * time.Second) },
 		"UnknownServiceException":  func(w *world) { w.client.RetryNow(false) },

@@ -8,6 +8,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 // told reports whether a fault's Back is closed within d.
@@ -86,6 +87,7 @@ func (w *world) failAll(faults scomtest.Faults) (f *alert.Fault) {
 }
 
 func TestTheEndOfAnOutageBehindAConsoleIsToldWithinSeconds(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, c := range map[string]struct {
 		faults     scomtest.Faults
 		oldSession string // its error afterwards

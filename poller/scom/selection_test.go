@@ -51,7 +51,8 @@ func TestFirstConsoleHangsWhileTheSecondIsFine(t *testing.T) {
 }
 
 // A console that answers small questions and fails at real ones is gone back to, and each time later.
-func TestReturningToAConsoleThatOnlyPassesProbesGetsRarer(t *testing.T) {
+func TestReturningToAConsoleThatOnlyPassesProbesGetsRarer_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{}, {}}, nil)
 		w.group.Populate(100, time.Hour)
@@ -69,7 +70,7 @@ func TestReturningToAConsoleThatOnlyPassesProbesGetsRarer(t *testing.T) {
 }
 
 // A console whose web server answers while SCOM behind it is down is not said to work, costs no poll, and is known to work again soon.
-func TestAConsoleIsNotSaidToWorkBeforeItDoes(t *testing.T) {
+func TestAConsoleIsNotSaidToWorkBeforeItDoes_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for what, fault := range map[string]scomtest.Faults{
 		"questions fail": {Path: "data/alert", Status: 500, Message: "The Data Access service is not running."},

@@ -6,9 +6,11 @@ import (
 	"unicode/utf8"
 
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
-func TestAlertsWithHugeTextsArriveThroughAPoll(t *testing.T) {
+func TestAlertsWithHugeTextsArriveThroughAPoll_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withOneConsole(t, func(t *testing.T, w *world) {
 		want := map[string]bool{}
 		for i := range 5 {

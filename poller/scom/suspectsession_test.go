@@ -12,7 +12,7 @@ import (
 )
 
 // SCOM may lose a session and say so in words that nobody has listed: a new log-on follows within the same poll, at most one a minute.
-func TestASessionInDoubtIsRenewed(t *testing.T) {
+func TestASessionInDoubtIsRenewed_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for _, c := range []struct {
 		status  int
@@ -74,6 +74,7 @@ func TestASessionInDoubtGoesOnWhereNoLogOnSucceeds(t *testing.T) {
 // A console may answer a wrong password with an error that nobody can read. A session in doubt must then not cost a bad
 // log-on each minute: directories lock accounts after five within half an hour.
 func TestRenewingASessionNeverLocksTheAccount(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for broken := range 2 {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{}, {BadLogonStatus: 500}}[broken:], nil)

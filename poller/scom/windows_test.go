@@ -10,6 +10,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 func windowsAuth(c *Config) {
@@ -32,6 +33,7 @@ var frontends = map[string]scomtest.NTLMOptions{
 }
 
 func TestWindowsAuthentication(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, o := range frontends {
 		runInBubble(t, name, func(t *testing.T) {
 			w := newWorld(t, scomtest.Options{LockAfter: 3}, []scomtest.ConsoleOptions{{NTLM: &o}}, windowsAuth)

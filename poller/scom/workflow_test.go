@@ -9,6 +9,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 // ruleWorld knows the rule of each of its alerts.
@@ -79,6 +80,7 @@ func (w ruleWorld) mustKnow(refs []alert.WorkflowRef) {
 }
 
 func TestAStormOfTenRulesCostsAtMost100Requests(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for title, c := range map[string]struct {
 		polls   int
 		name    func(int) string
@@ -140,6 +142,7 @@ func TestAServerErrorMeansADeletedRuleOnlyIfItSaysSo(t *testing.T) {
 }
 
 func TestRulesAreRightUnderEachAssumption(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	all := []scomtest.Alternative{{Name: "1801", Apply: func(o *scomtest.Options, _ *scomtest.ConsoleOptions) { o.Version = "1801" }}}
 	for _, a := range scomtest.Assumptions() {
 		all = append(all, a.Alternatives...)

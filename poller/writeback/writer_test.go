@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/test/testmain"
 )
 
 func TestClosesOfABurstShareOneWriteWhoseCommentCarriesEveryMark(t *testing.T) {
@@ -181,6 +182,7 @@ func TestARequestOfThisTermNeedsNoHistory(t *testing.T) {
 }
 
 func TestFiveThousandClosesWaitOutAnHourAndAreDrainedWithinTenSeconds(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withRig(t, func(t *testing.T, r *rig) {
 		r.scom.setFault(faultAll(alert.FaultTransport))
 		r.scom.perPoll, r.scom.perWrite = 20*time.Millisecond, 50*time.Millisecond
@@ -214,7 +216,8 @@ func TestFiveThousandClosesWaitOutAnHourAndAreDrainedWithinTenSeconds(t *testing
 }
 
 // An outage halves the queries step by step, and may end at any of those sizes.
-func TestClosesShareTheirWritesAfterAnOutageOfAnyLength(t *testing.T) {
+func TestClosesShareTheirWritesAfterAnOutageOfAnyLength_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for failures := range 12 {
 		runInBubble(t, fmt.Sprint(failures, " failed queries"), func(t *testing.T) {
 			r := newRig(t)

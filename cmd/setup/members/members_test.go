@@ -176,6 +176,7 @@ func TestOneNodeGrowsToThree(t *testing.T) {
 }
 
 func TestGoldenSteps(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	if runtime.GOOS == "windows" {
 		t.Skip("the commands are those of Linux")
@@ -304,7 +305,7 @@ func TestANodeOnTheSameMachineTakesFreePorts(t *testing.T) {
 	}
 }
 
-func TestNodeFilesAsPeopleSaveThem(t *testing.T) {
+func TestNodeFilesAsPeopleSaveThem_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	const start = `{"NodeID": "secondary", "Role": "primary", "ListenAddress": "0.0.0.0:18285", "ClusterAddress": "c1.invalid:18286", "DataDir": "data",`
@@ -334,6 +335,7 @@ func TestNodeFilesAsPeopleSaveThem(t *testing.T) {
 }
 
 func TestAnInstalledNodeTakesOnlyTheMembers(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	pair := scaffold.Options{NoHTTPS: true, Primary: "c1.invalid", Secondary: "c2.invalid", Port: 18285}
 	s, stranger := newSite(t, pair), newSite(t, pair)
@@ -362,6 +364,7 @@ func TestAnInstalledNodeTakesOnlyTheMembers(t *testing.T) {
 }
 
 func TestAWitnessGetsAnOperatorTokenOfItsOwn(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for name, auth := range map[string]string{
 		"as init writes it":     `"operator-token",`,

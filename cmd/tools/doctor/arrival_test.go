@@ -15,6 +15,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/graze"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 // ourRules is the mapping of the LAM that we ship, with pairs of texts replaced.
@@ -53,6 +54,7 @@ func severities(lam *publishertest.Receiver) string {
 }
 
 func TestTheTestEventIsReadBackThroughEachMapping(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, c := range []struct {
 		name    string
 		mapping publishertest.Mapping

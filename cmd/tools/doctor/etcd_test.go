@@ -18,6 +18,7 @@ import (
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/freeport"
+	"scomconnector/test/testmain"
 )
 
 // etcdSim answers as an etcd does whose keys one node has made.
@@ -135,6 +136,7 @@ func (w *ward) onEtcd(more string, urls ...string) {
 
 // Each fault of an etcd shows at its own hop, and what stands behind it is not tried.
 func TestEtcdFaultsShowAtTheirHops(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	const user = `"User": "scom", "Password": "plain:x",`
 	for _, c := range []struct {
