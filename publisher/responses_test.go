@@ -184,7 +184,7 @@ func TestOrderIsKeptAroundAGuiltyEvent(t *testing.T) {
 }
 
 func TestProofIsAnotherEventAcceptedByTheSameLAM(t *testing.T) {
-	l, d := faultyLAM(t, refuse(0))
+	_, d := faultyLAM(t, refuse(0))
 	got := d.Publish(t.Context(), events(1), noOptions)
 	check(t, got, 0, 0, 1)
 	if got.Err.Status != 400 {
