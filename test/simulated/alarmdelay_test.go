@@ -46,7 +46,7 @@ func (w *world) expectAlarms(l *publishertest.Receiver, kind, when string, want 
 	}
 }
 
-func TestANewPipelineContinuesTheWaitForAnAlarm(t *testing.T) {
+func TestANewPipelineContinuesTheWaitForAnAlarm_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for name, outage := range alarmedOutages {
 		for event, replace := range newPipelines {
@@ -75,7 +75,7 @@ func TestANewPipelineContinuesTheWaitForAnAlarm(t *testing.T) {
 }
 
 // The server may have been back in between, and be starting again now.
-func TestTimeWithoutARunningNodeDoesNotCountForAnAlarm(t *testing.T) {
+func TestTimeWithoutARunningNodeDoesNotCountForAnAlarm_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for name, outage := range alarmedOutages {
 		t.Run(name, func(t *testing.T) {
@@ -95,7 +95,8 @@ func TestTimeWithoutARunningNodeDoesNotCountForAnAlarm(t *testing.T) {
 	}
 }
 
-func TestADestinationThatAskedForALongPauseIsTriedBeforeItsAlarm(t *testing.T) {
+func TestADestinationThatAskedForALongPauseIsTriedBeforeItsAlarm_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{settings: hook}, func(w *world) {
 		l := w.openHook()
 		defer l.Close()

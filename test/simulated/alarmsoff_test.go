@@ -24,7 +24,7 @@ func (w *world) awaitAlarm(at *publishertest.Receiver, kind string, severities .
 	w.await("the alarm "+kind, 10*time.Minute, func() bool { return slices.Equal(ownAt(at, kind), severities) })
 }
 
-func TestAlarmsThatOthersGetAreWithheld(t *testing.T) {
+func TestAlarmsThatOthersGetAreWithheld_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for kind, c := range map[string]struct {
 		nodes int
@@ -61,6 +61,7 @@ func TestAlarmsThatOthersGetAreWithheld(t *testing.T) {
 }
 
 func TestADestinationWithoutAlarmsHearsOnlyOfItsOwnOutage(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{settings: alarmsOff("")}, func(w *world) {
 		other := w.openHook()
 		defer other.Close()
@@ -81,7 +82,7 @@ func TestADestinationWithoutAlarmsHearsOnlyOfItsOwnOutage(t *testing.T) {
 }
 
 // The loss of its only group has the kind of SCOM's outage, but no other destination is told.
-func TestADestinationWithoutAlarmsHearsOfItsMissingGroup(t *testing.T) {
+func TestADestinationWithoutAlarmsHearsOfItsMissingGroup_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for kind, groups := range map[string]string{"group-missing": `"Contoso.SQL", "Contoso.Web"`, "scom-outage": `"Contoso.SQL"`} {
 		t.Run(kind, func(t *testing.T) {
@@ -100,7 +101,8 @@ func TestADestinationWithoutAlarmsHearsOfItsMissingGroup(t *testing.T) {
 	}
 }
 
-func TestAnAlarmFromBeforeTheKeyGetsItsClearAndNoReminder(t *testing.T) {
+func TestAnAlarmFromBeforeTheKeyGetsItsClearAndNoReminder_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withRecipe(t, reminding(t, "pagerduty", 1), site{settings: `"OutageAlertAfter": 30,`}, func(v *vendorSite) {
 		v.consoles[0].SetFaults(scomtest.Faults{Status: http.StatusServiceUnavailable})
 		v.await("the page", 5*time.Minute, func() bool { return v.seen() == "triggered" })

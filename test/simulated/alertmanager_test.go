@@ -122,7 +122,8 @@ func TestAnAlertsLifeAtAlertmanager(t *testing.T) {
 	})
 }
 
-func TestAlertsKeepFiringWhileSCOMIsAway(t *testing.T) {
+func TestAlertsKeepFiringWhileSCOMIsAway_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withAlertmanager(t, site{settings: slowly}, func(w *world, am *alertmanager) {
 		w.warning("a")
 		am.shows(2*time.Minute, "a warning")
@@ -140,7 +141,7 @@ func TestAlertsKeepFiringWhileSCOMIsAway(t *testing.T) {
 	})
 }
 
-func TestANewLeaderResumesAndResolvesWhatHasChanged(t *testing.T) {
+func TestANewLeaderResumesAndResolvesWhatHasChanged_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for _, postOnly := range []bool{false, true} {
 		t.Run(fmt.Sprintf("POST only=%t", postOnly), func(t *testing.T) {
@@ -191,7 +192,8 @@ func TestNewLabelsAndRemovedAlertsLeaveNothingFiring(t *testing.T) {
 }
 
 // Alertmanager notifies of an end only at its group's next interval, and a restart before that loses it.
-func TestAnEndIsRepeatedForFiveMinutes(t *testing.T) {
+func TestAnEndIsRepeatedForFiveMinutes_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, state := range []int{254, scomtest.Closed} {
 		t.Run(strconv.Itoa(state), func(t *testing.T) {
 			withAlertmanager(t, site{settings: quick + `"SeverityMap": {"Resolved": 0},`}, func(w *world, am *alertmanager) {
@@ -211,7 +213,7 @@ func TestAnEndIsRepeatedForFiveMinutes(t *testing.T) {
 	}
 }
 
-func TestThePageIsAmberBeyondTheLimitOfRepeatedAlerts(t *testing.T) {
+func TestThePageIsAmberBeyondTheLimitOfRepeatedAlerts_Slow(t *testing.T) {
 	const limit = 20_000
 	testmain.SkipUnlessReal(t)
 	withAlertmanager(t, site{settings: slowly + `"ReconcileMinutes": 1,`}, func(w *world, am *alertmanager) {
@@ -231,7 +233,8 @@ func TestThePageIsAmberBeyondTheLimitOfRepeatedAlerts(t *testing.T) {
 }
 
 // The next process does not know the alarm's severity, which is one of its labels.
-func TestTheWarningAboutAChatIsResolvedAfterARestart(t *testing.T) {
+func TestTheWarningAboutAChatIsResolvedAfterARestart_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	const chat = `{"Name": "chat", "Type": "teams", "Url": "http://localhost:81", "UrlSecret": "plain:/workflows/1?sig=abc", "FirstStart": "open"},`
 	settings := quick + `"OutageAlertAfter": 300, "Destinations": [` + chat + rig.DestinationEntry(t, "alertmanager") + "],"
 	inWorld(t, site{lams: noLAM, settings: settings}, func(w *world) {

@@ -10,6 +10,7 @@ import (
 	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 const onlyErrors = `"Filter": "severity == 'Error'",` + quick
@@ -36,7 +37,8 @@ func (w *world) crashAndStart(id string) {
 	w.start(id)
 }
 
-func TestAFilterThatLetsNothingThroughIsOnlyAWarning(t *testing.T) {
+func TestAFilterThatLetsNothingThroughIsOnlyAWarning_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{settings: onlyErrors}, func(w *world) {
 		wantWarning := func(when string, want bool) {
 			w.wantFinding(when, "")

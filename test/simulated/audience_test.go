@@ -9,6 +9,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 // incidentTableEntry is a ticket system that can only create tickets.
@@ -52,11 +53,15 @@ func (v *vendorSite) raiseOlder() (id string) {
 }
 
 func TestTidyingUpAlertsOpensNothingAtAWebhookThatPeopleRead(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEachEntry(t, append(entriesThatShowEnds(t), parseRecipes(t, "["+incidentTableEntry+"]")...), func(v *vendorSite) {
 		v.group.SetState(v.raiseOlder(), 249, onCall)
 		v.wantEvents("the acknowledgement of an older alert", 0)
-		v.group.SetState(v.raiseOlder(), 254, onCall)
+		older := v.raiseOlder()
+		v.group.SetState(older, 254, onCall)
 		v.wantEvents("the resolve of an older alert", 0)
+		v.closeInSCOM(older)
+		v.wantEvents("its close", 0)
 		v.group.Update(v.raiseOlder(), onCall, func(a *scomtest.Alert) { a.Owner = onCall })
 		v.wantEvents("a new owner of an older alert", 0)
 
@@ -64,13 +69,16 @@ func TestTidyingUpAlertsOpensNothingAtAWebhookThatPeopleRead(t *testing.T) {
 		resolved.ResolutionState = 254
 		v.group.Raise(resolved)
 		v.wantEvents("a new alert that is first read as Resolved", 0)
+		v.closeInSCOM(v.group.Raise(diskFull))
+		v.wantEvents("an alert that no poll saw open", 0)
 
 		v.group.Repeat(v.raiseOlder())
 		v.wantEvents("a new failure of an older alert's rule", 1)
 	})
 }
 
-func TestPeopleReadNoCloseOfAMutedAlertAfterARestart(t *testing.T) {
+func TestPeopleReadNoCloseOfAMutedAlertAfterARestart_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEachEntry(t, entriesThatShowEnds(t), func(v *vendorSite) {
 		sent := v.group.Raise(diskFull)
 		v.wantEvents("an alert before the mute", 1)
@@ -91,17 +99,8 @@ func TestPeopleReadNoCloseOfAMutedAlertAfterARestart(t *testing.T) {
 	})
 }
 
-func TestPeopleReadNoCloseOfAnOlderAlert(t *testing.T) {
-	atEachEntry(t, entriesThatShowEnds(t), func(v *vendorSite) {
-		id := v.raiseOlder()
-		v.group.SetState(id, 254, onCall)
-		v.wantEvents("the resolve", 0)
-		v.group.SetState(id, 255, onCall)
-		v.wantEvents("the close", 0)
-	})
-}
-
-func TestAPagerThatShowsEndsGetsOnlyOneForEachPage(t *testing.T) {
+func TestAPagerThatShowsEndsGetsOnlyOneForEachPage_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEachEntry(t, []recipe{pastedRecipe(t, "ntfy"), printedRecipe(t, "ntfy")}, func(v *vendorSite) {
 		warning := diskFull
 		warning.Severity = scomtest.Warning
@@ -120,16 +119,9 @@ func TestAPagerThatShowsEndsGetsOnlyOneForEachPage(t *testing.T) {
 	})
 }
 
-func TestPeopleReadNoCloseOfAnAlertThatEndedBetweenTwoPolls(t *testing.T) {
-	atEachEntry(t, entriesThatShowEnds(t), func(v *vendorSite) {
-		v.pass(time.Minute)
-		v.closeInSCOM(v.group.Raise(diskFull))
-		v.wantEvents("an alert that no poll saw open", 0)
-	})
-}
-
 // After the outage, a chat may get the alert and then its close. A pager must not get the alert.
-func TestPeopleReadNoCloseWithoutItsAlertAfterAnOutage(t *testing.T) {
+func TestPeopleReadNoCloseWithoutItsAlertAfterAnOutage_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for _, r := range entriesThatShowEnds(t) {
 		for _, status := range []int{http.StatusServiceUnavailable, http.StatusForbidden} {
@@ -157,7 +149,8 @@ func TestPeopleReadNoCloseWithoutItsAlertAfterAnOutage(t *testing.T) {
 	}
 }
 
-func TestAnOmittedCloseDoesNotEndAPagersOutage(t *testing.T) {
+func TestAnOmittedCloseDoesNotEndAPagersOutage_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEachEntry(t, []recipe{pastedRecipe(t, "ntfy"), printedRecipe(t, "ntfy")}, func(v *vendorSite) {
 		v.server.SetFaults(publishertest.Faults{Status: http.StatusForbidden})
 		id := v.group.Raise(diskFull)
@@ -168,7 +161,8 @@ func TestAnOmittedCloseDoesNotEndAPagersOutage(t *testing.T) {
 	})
 }
 
-func TestAPageWhoseResponseWasLostGetsItsClose(t *testing.T) {
+func TestAPageWhoseResponseWasLostGetsItsClose_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEachEntry(t, []recipe{pastedRecipe(t, "ntfy"), printedRecipe(t, "ntfy")}, func(v *vendorSite) {
 		v.pass(time.Minute)
 		v.server.SetFaults(publishertest.Faults{Status: http.StatusGatewayTimeout})

@@ -13,7 +13,8 @@ import (
 	"scomconnector/test/testmain"
 )
 
-func TestTheStatusIsNotOKWhileASlowDestinationIsBehind(t *testing.T) {
+func TestTheStatusIsNotOKWhileASlowDestinationIsBehind_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{settings: quick + strings.Replace(hook, "wrapped", "object", 1)}, func(w *world) {
 		ln, _ := w.net.Listen("hook:80")
 		server := &http.Server{Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -50,7 +51,7 @@ func TestRarePollsAreNoBacklog(t *testing.T) {
 	})
 }
 
-func TestTheOthersAreToldOfADestinationsOutage(t *testing.T) {
+func TestTheOthersAreToldOfADestinationsOutage_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	const soon = `"OutageAlertAfter": 60,`
 	for name, end := range map[string]func(*world, *publishertest.Receiver){

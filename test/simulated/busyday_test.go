@@ -12,12 +12,12 @@ import (
 	"scomconnector/test/testmain"
 )
 
-var wholeDay = flag.Bool("whole-day", false, "TestABusyDay runs at full size, for 24 simulated hours")
+var wholeDay = flag.Bool("whole-day", false, "TestABusyDay_Slow runs at full size, for 24 simulated hours")
 
 // A site of ten times the usual size: 430,000 open alerts, 24 changes a second, which are two million a day, and in the middle a storm from
 // 15,000 agents. Every change arrives once and soon, and the node remembers no more at the end than is open. Without -whole-day it is
 // six minutes with a hundredth of the alerts.
-func TestABusyDay(t *testing.T) {
+func TestABusyDay_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	const quarters, perSecond = 4, 24
 	open, storm, quarter := 4300, 150, 90*time.Second

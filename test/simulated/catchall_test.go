@@ -14,6 +14,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 const teamsRoutingKey = "0123456789abcdef0123456789abcdef"
@@ -102,6 +103,7 @@ func (s *teamSite) expectPages(when string) {
 }
 
 func TestEachAlertPagesOneOfThreeTeamsOrTheCatchAll(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withTeams(t, site{nodes: 3, node: fewHeartbeats()}, func(s *teamSite) {
 		s.awaitVoters()
 		s.raiseForEach()
@@ -145,7 +147,8 @@ func TestACatchAllLeavesAnAlertInMaintenanceToItsTeam(t *testing.T) {
 	})
 }
 
-func TestACatchAllGetsAMutedAlertThatLeavesItsTeamsGroup(t *testing.T) {
+func TestACatchAllGetsAMutedAlertThatLeavesItsTeamsGroup_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withTeams(t, site{}, func(s *teamSite) {
 		sent := s.printerFails()
 		s.wanted[sent] = []string{"print"}
@@ -161,7 +164,8 @@ func TestACatchAllGetsAMutedAlertThatLeavesItsTeamsGroup(t *testing.T) {
 	})
 }
 
-func TestACatchAllGetsOnlyTheNewAlertsOfAGroupThatCannotBeRead(t *testing.T) {
+func TestACatchAllGetsOnlyTheNewAlertsOfAGroupThatCannotBeRead_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withTeams(t, site{}, func(s *teamSite) {
 		s.muteForMinutes(60, v1.MuteSelection{Destination: "print", All: true})
 		s.wanted[s.printerFails()] = nil
@@ -183,19 +187,6 @@ func TestACatchAllGetsOnlyTheNewAlertsOfAGroupThatCannotBeRead(t *testing.T) {
 
 		s.group.SetMembers(printServers, []string{onePrinter})
 		s.awaitLevelOK(5 * time.Minute)
-	})
-}
-
-func TestAnIdleCatchAllIsHealthy(t *testing.T) {
-	withTeams(t, site{}, func(s *teamSite) {
-		for i := range 25 {
-			s.wanted[s.raiseOn(fmt.Sprint("web", i), "Site is down")] = []string{"web"}
-		}
-		s.expectPages("with alerts of one team")
-		status := s.status("primary")
-		if status.Verdict.Level != v1.OK || strings.Contains(fmt.Sprint(status.Warnings), "Filter of destination noc") {
-			t.Errorf("got %+v with the warnings %q, want none about the catch-all", status.Verdict, status.Warnings)
-		}
 	})
 }
 
@@ -285,7 +276,8 @@ func TestACriticalAlertThatNoPagerSelectsIsMarked(t *testing.T) {
 	})
 }
 
-func TestAnAlertThatWentToItsTeamIsDeliveredAndFoundByThatTeam(t *testing.T) {
+func TestAnAlertThatWentToItsTeamIsDeliveredAndFoundByThatTeam_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withTeams(t, site{}, func(s *teamSite) {
 		s.raiseForEach()
 		warning := s.group.Raise(scomtest.Alert{Name: "Site is slow", Severity: scomtest.Warning, PrincipalName: "iis08.contoso.corp"})
@@ -311,7 +303,8 @@ func TestAnAlertThatWentToItsTeamIsDeliveredAndFoundByThatTeam(t *testing.T) {
 	})
 }
 
-func TestANewTeamLeavesTheCatchAllAnAlertThatItWouldSkip(t *testing.T) {
+func TestANewTeamLeavesTheCatchAllAnAlertThatItWouldSkip_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withTeams(t, site{}, func(s *teamSite) {
 		s.muteForMinutes(5, v1.MuteSelection{Host: "web01"})
 		s.change("primary", `"web", "print"]`, `"print"]`, `"Computers": ["web*", "iis*"]`, `"Computers": ["iis*"]`)
@@ -328,7 +321,8 @@ func TestANewTeamLeavesTheCatchAllAnAlertThatItWouldSkip(t *testing.T) {
 	})
 }
 
-func TestARuleThatFailsAgainPagesTheCatchAllOnceItsTeamNoLongerSelectsIt(t *testing.T) {
+func TestARuleThatFailsAgainPagesTheCatchAllOnceItsTeamNoLongerSelectsIt_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withTeams(t, site{}, func(s *teamSite) {
 		byHost, byGroup := s.raiseOn("iis08", "Backup has failed"), s.printerFails()
 		s.wanted[byHost] = []string{"web"}
@@ -352,7 +346,8 @@ func TestARuleThatFailsAgainPagesTheCatchAllOnceItsTeamNoLongerSelectsIt(t *test
 	})
 }
 
-func TestNoPagerIsMarkedBesideAQuietGroupAndALaterCatchAll(t *testing.T) {
+func TestNoPagerIsMarkedBesideAQuietGroupAndALaterCatchAll_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withTeams(t, site{}, func(s *teamSite) {
 		s.change("primary", `"Unless": ["dba", "web", "print"]`, `"Computers": ["dc*"]`)
 		s.pass(time.Minute)

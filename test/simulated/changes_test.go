@@ -185,31 +185,36 @@ func (c *changeSite) randomChange(r *rand.Rand) changedSettings {
 }
 
 func TestRandomChangesDoWhatTheirPreviewsSay(t *testing.T) {
-	for seed := range *changeSeeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			if seed > 0 {
-				testmain.SkipUnlessReal(t)
-			}
-			s := site{nodes: []int{1, 1, 1, 3}[seed%4], settings: fmt.Sprintf(`"ReconcileMinutes": %d,`, seed%3*2)}
-			withChanges(t, s, func(c *changeSite) {
-				r := rand.New(rand.NewPCG(seed, 0))
-				var open []string
-				for range 30 {
-					c.apply(c.randomChange(r), func() {
-						if r.IntN(8) == 0 {
-							c.restartPrimary()
-						}
-					})
-					a := scomtest.Alert{Name: "Disk", Severity: r.IntN(3), ResolutionState: []int{0, 0, 249}[r.IntN(3)], PrincipalName: "srv"}
-					if open = append(open, c.group.Raise(a)); r.IntN(2) == 0 {
-						c.group.SetState(open[0], scomtest.Closed, onCall)
-						open = open[1:]
-					}
-					c.pass(30 * time.Second)
+	testmain.SkipUnlessReal(t)
+	playRandomChanges(t, 0)
+}
+
+func TestMoreRandomChangesDoWhatTheirPreviewsSay_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	for seed := uint64(1); seed < *changeSeeds; seed++ {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { playRandomChanges(t, seed) })
+	}
+}
+
+func playRandomChanges(t *testing.T, seed uint64) {
+	s := site{nodes: []int{1, 1, 1, 3}[seed%4], settings: fmt.Sprintf(`"ReconcileMinutes": %d,`, seed%3*2)}
+	withChanges(t, s, func(c *changeSite) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		var open []string
+		for range 30 {
+			c.apply(c.randomChange(r), func() {
+				if r.IntN(8) == 0 {
+					c.restartPrimary()
 				}
 			})
-		})
-	}
+			a := scomtest.Alert{Name: "Disk", Severity: r.IntN(3), ResolutionState: []int{0, 0, 249}[r.IntN(3)], PrincipalName: "srv"}
+			if open = append(open, c.group.Raise(a)); r.IntN(2) == 0 {
+				c.group.SetState(open[0], scomtest.Closed, onCall)
+				open = open[1:]
+			}
+			c.pass(30 * time.Second)
+		}
+	})
 }
 
 func (c *changeSite) restartPrimary() {
@@ -217,7 +222,7 @@ func (c *changeSite) restartPrimary() {
 	c.start("primary")
 }
 
-func TestADestinationsMemoryBelongsToItsReceiver(t *testing.T) {
+func TestADestinationsMemoryBelongsToItsReceiver_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withChanges(t, site{}, func(c *changeSite) {
 		test, production := changedEntry{name: "tickets", receiver: "webhook0"}, changedEntry{name: "tickets", receiver: "webhook1"}
@@ -233,7 +238,8 @@ func TestADestinationsMemoryBelongsToItsReceiver(t *testing.T) {
 	})
 }
 
-func TestAWiderFilterReachesOpenAlertsBeforeTheNextReconcile(t *testing.T) {
+func TestAWiderFilterReachesOpenAlertsBeforeTheNextReconcile_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withChanges(t, site{settings: `"ReconcileMinutes": 1440,`}, func(c *changeSite) {
 		e := changedEntry{name: "tickets", receiver: "webhook0", filter: "severity == 'Error'"}
 		c.opens(4, e)
@@ -247,7 +253,8 @@ func TestAWiderFilterReachesOpenAlertsBeforeTheNextReconcile(t *testing.T) {
 	})
 }
 
-func TestThePreviewCountsSkippedAlertsAndChangedEvents(t *testing.T) {
+func TestThePreviewCountsSkippedAlertsAndChangedEvents_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withChanges(t, site{}, func(c *changeSite) {
 		e := changedEntry{name: "pager", receiver: "pagerduty0"}
 		c.opens(0, e)
@@ -259,7 +266,8 @@ func TestThePreviewCountsSkippedAlertsAndChangedEvents(t *testing.T) {
 	})
 }
 
-func TestARemovedDestinationLeavesNoFindingAndNoMetric(t *testing.T) {
+func TestARemovedDestinationLeavesNoFindingAndNoMetric_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withChanges(t, site{}, func(c *changeSite) {
 		c.opens(29, changedEntry{name: "tickets", receiver: "webhook0"})
 		c.receivers["webhook0"].SetFaults(publishertest.Faults{RejectIf: func(e []byte) bool { return bytes.Contains(e, []byte("Poison")) }})
@@ -276,7 +284,8 @@ func TestARemovedDestinationLeavesNoFindingAndNoMetric(t *testing.T) {
 	})
 }
 
-func TestTraceDoesNotCreditADestinationWithTheDeliveriesOfItsNamesake(t *testing.T) {
+func TestTraceDoesNotCreditADestinationWithTheDeliveriesOfItsNamesake_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withChanges(t, site{}, func(c *changeSite) {
 		id := c.raise(1)[0]
 		c.opens(30, changedEntry{name: "tickets", receiver: "webhook0"})
@@ -292,7 +301,8 @@ func TestTraceDoesNotCreditADestinationWithTheDeliveriesOfItsNamesake(t *testing
 	})
 }
 
-func TestARenameToANameInUseTakesTwoChanges(t *testing.T) {
+func TestARenameToANameInUseTakesTwoChanges_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withChanges(t, site{}, func(c *changeSite) {
 		test, production := changedEntry{name: "tickets", receiver: "webhook0"}, changedEntry{name: "new", receiver: "webhook1"}
 		renamed := changedEntry{name: "tickets", previous: "new", receiver: "webhook1"}
@@ -304,7 +314,8 @@ func TestARenameToANameInUseTakesTwoChanges(t *testing.T) {
 	})
 }
 
-func TestThePreviewCountsWhatPagesWhenPollingIsTurnedOn(t *testing.T) {
+func TestThePreviewCountsWhatPagesWhenPollingIsTurnedOn_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withChanges(t, site{}, func(c *changeSite) {
 		e := changedEntry{name: "pager", receiver: "pagerduty0"}
 		c.opens(0, e)

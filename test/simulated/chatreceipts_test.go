@@ -11,7 +11,7 @@ import (
 	"scomconnector/test/testmain"
 )
 
-func TestAChatThatAnswers200IsNotFlooded(t *testing.T) {
+func TestAChatThatAnswers200IsNotFlooded_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for name, c := range map[string]struct {
 		kind, answer string

@@ -54,7 +54,7 @@ func (w *world) openHook() *publishertest.Receiver {
 	return l
 }
 
-func TestADestinationAwayForADayHoldsUpNoOther(t *testing.T) {
+func TestADestinationAwayForADayHoldsUpNoOther_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	hours := testmain.Size(2, 24)
 	inWorld(t, site{settings: slowly + hook}, func(w *world) {
@@ -87,7 +87,7 @@ func TestADestinationAwayForADayHoldsUpNoOther(t *testing.T) {
 }
 
 // What is taken out is kept for a week, and then gone, without a new term or a change of the settings.
-func TestARemovedDestinationLeavesNoTrace(t *testing.T) {
+func TestARemovedDestinationLeavesNoTrace_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{settings: slowly}, func(w *world) {
 		w.raise(3)

@@ -86,7 +86,7 @@ func TestEndedAlertsAreCountedListedAndSentAgain(t *testing.T) {
 	})
 }
 
-func TestThousandsOfEndedAlertsAreSentAgain(t *testing.T) {
+func TestThousandsOfEndedAlertsAreSentAgain_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
 		ids := v.group.RaiseAll(slices.Repeat([]scomtest.Alert{diskFull}, 3000))
@@ -108,7 +108,7 @@ func TestThousandsOfEndedAlertsAreSentAgain(t *testing.T) {
 	})
 }
 
-func TestANewLeaderSaysHowManyAlertsAreLeftToCompare(t *testing.T) {
+func TestANewLeaderSaysHowManyAlertsAreLeftToCompare_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		v.incident(diskFull)
@@ -144,21 +144,8 @@ func TestDoctorIsGivenOnlyOpenAlertsThatWereSentAMinuteAgo(t *testing.T) {
 	})
 }
 
-func TestAKeyThatShowsNoAlertIsToldWithItsCommand(t *testing.T) {
-	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
-		v.pager.Configure(publishertest.PagerSetup{APIKey: recipeSecrets["pagerduty-api-key"], NobodyOnCall: true})
-		v.pass(time.Minute)
-		v.group.RaiseAll(slices.Repeat([]scomtest.Alert{diskFull}, 5))
-		v.pass(5 * time.Minute)
-		got := v.status("primary").Verdict
-		if !wordingtest.HasExplanation(got.Text, alert.CauseSyncBackFindsNothing) || !strings.Contains(got.Do, `secret set "Destinations[pagerduty].ApiKey"`) {
-			v.t.Errorf("got %+v", got)
-		}
-		v.serves("primary", "/destinations", "Failing", "shows none")
-	})
-}
-
-func TestTheFirstScreenWithEndedAlerts(t *testing.T) {
+func TestTheFirstScreenWithEndedAlerts_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	browser.Require(t)
 	var ended scene
 	r := syncBackRecipe(t, "pagerduty")

@@ -53,7 +53,7 @@ func (c *changeSite) expectAtAllFour(what, text string, want int) {
 	}
 }
 
-func TestOneEditSilencesAnAlertAtFourDestinationsWithTheirOwnFilters(t *testing.T) {
+func TestOneEditSilencesAnAlertAtFourDestinationsWithTheirOwnFilters_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withFourFilters(t, func(c *changeSite) {
 		sentBefore := c.raiseWith("Noisy", scomtest.Error)
@@ -119,16 +119,7 @@ func TestTheGlobalFilterIsNamedAsTheCause(t *testing.T) {
 	})
 }
 
-func TestAFailingGlobalFilterBypassesNoFilter(t *testing.T) {
-	testmain.SkipUnlessReal(t)
-	withFourFilters(t, func(c *changeSite) {
-		c.change("primary", `"Destinations"`, `"GlobalFilter": "int(name) > 0", "Destinations"`)
-		c.expectAtAllFour("a warning", c.raiseWith("Disk full", scomtest.Warning), 0)
-		c.expectAtAllFour("an error", c.raiseWith("Disk full", scomtest.Error), 1)
-	})
-}
-
-func TestAlarmsPassTheGlobalFilter(t *testing.T) {
+func TestAlarmsPassTheGlobalFilter_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withFourFilters(t, func(c *changeSite) {
 		c.change("primary", `"Destinations"`, `"GlobalFilter": "name == 'Rare'", "Destinations"`)

@@ -11,7 +11,7 @@ import (
 )
 
 // The two minutes of docs/design.md hold up to these numbers of groups and alerts, if SCOM answers a query in 100 ms.
-func TestAChangeOfGroupArrivesWithinTwoMinutes(t *testing.T) {
+func TestAChangeOfGroupArrivesWithinTwoMinutes_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	const groups, each = 10, 200
 	members := map[string][]string{}
@@ -49,7 +49,8 @@ func TestAChangeOfGroupArrivesWithinTwoMinutes(t *testing.T) {
 }
 
 // While its group is unknown a destination must skip no part of time, or an alert that is closed by then would never arrive.
-func TestADestinationCatchesUpWhenItsGroupIsBack(t *testing.T) {
+func TestADestinationCatchesUpWhenItsGroupIsBack_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	const member = "11111111-0000-0000-0000-000000000001"
 	settings := strings.Replace(hook, `"Type"`, `"Groups": ["Contoso.SQL"], "Type"`, 1)
 	inWorld(t, site{settings: settings, scom: scomtest.Options{Groups: map[string][]string{"Contoso.SQL": {member}}}}, func(w *world) {

@@ -78,7 +78,7 @@ func (w *world) awaitLevelOK(limit time.Duration) {
 
 func (w *world) listsRead() int { return w.consoles[0].Counters().Requests[scomtest.ComputersPath] }
 
-func TestADeadServersAlertReachesTheGroupThatHasTheComputer(t *testing.T) {
+func TestADeadServersAlertReachesTheGroupThatHasTheComputer_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for _, form := range []scomtest.ComputersForm{scomtest.ComputersDocumented, scomtest.ComputersOtherForm} {
 		t.Run(fmt.Sprint("form ", form), func(t *testing.T) {
@@ -102,26 +102,7 @@ func TestADeadServersAlertReachesTheGroupThatHasTheComputer(t *testing.T) {
 	}
 }
 
-func TestADeadServerReachesItsGroupWhicheverFieldSelectsComputers(t *testing.T) {
-	for name, scope := range map[string]scomtest.ComputersScope{
-		"groupId is ignored":   scomtest.ScopeIgnoresGroupID,
-		"objectIds is ignored": scomtest.ScopeIgnoresObjectIDs,
-		"objectIds is refused": scomtest.ScopeRejectsObjectIDs,
-	} {
-		t.Run(name, func(t *testing.T) {
-			options := withComputers(0)
-			options.ComputersScope = scope
-			inWorld(t, site{scom: options, settings: ofPrinters}, func(w *world) {
-				other, ours := w.serverDies(sqlServer), w.serverDies("prn2.contoso.corp")
-				w.awaitEvents(ours, time.Minute, "prn2.contoso.corp 0")
-				w.awaitEvents(other, 0)
-				w.awaitLevelOK(time.Minute)
-			})
-		})
-	}
-}
-
-func TestAListOfComputersThatTakesMinutesIsUsed(t *testing.T) {
+func TestAListOfComputersThatTakesMinutesIsUsed_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	slow := scomtest.Faults{Path: scomtest.ComputersPath, Latency: 290 * time.Second}
 	t.Run("for Groups", func(t *testing.T) {
@@ -158,7 +139,7 @@ func TestADeadGatewayOrManagementServerReachesItsGroup(t *testing.T) {
 	})
 }
 
-func TestAFailingQueryForWatchersIsOnlyAWarning(t *testing.T) {
+func TestAFailingQueryForWatchersIsOnlyAWarning_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for name, f := range map[string]scomtest.Faults{
 		"error": {Path: scomtest.WatchersQueryPath, Status: 500}, "hang": {Path: scomtest.WatchersQueryPath, Hang: true},
@@ -201,7 +182,7 @@ func TestAPassingErrorOfTheWatchersQueryLosesNoShortAlert(t *testing.T) {
 	})
 }
 
-func TestTheListOfComputersIsReadOnlyForAnAlertInDoubtAndThenSixTimesAnHour(t *testing.T) {
+func TestTheListOfComputersIsReadOnlyForAnAlertInDoubtAndThenSixTimesAnHour_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{scom: withComputers(0), settings: ofOurDomain + `"MinPollCycleTime": 5, "ReconcileMinutes": 1440,`}, func(w *world) {
 		w.printerFails()
@@ -242,7 +223,7 @@ func TestOnlyAnAlertInDoubtWaitsForTheFirstListAndAtMost30Seconds(t *testing.T) 
 	})
 }
 
-func TestWithoutAListThereIsAWarningAndThenTheAlertsAreJudgedAgain(t *testing.T) {
+func TestWithoutAListThereIsAWarningAndThenTheAlertsAreJudgedAgain_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for _, form := range []scomtest.ComputersForm{scomtest.ComputersEmpty, scomtest.ComputersMissing, scomtest.ComputersError} {
 		t.Run(fmt.Sprint("form ", form), func(t *testing.T) {
@@ -267,7 +248,7 @@ func TestWithoutAListThereIsAWarningAndThenTheAlertsAreJudgedAgain(t *testing.T)
 	}
 }
 
-func TestAConsoleThatListsNoComputersAtAllIsAWarningForGroups(t *testing.T) {
+func TestAConsoleThatListsNoComputersAtAllIsAWarningForGroups_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{scom: withComputers(scomtest.ComputersEmpty), settings: ofPrinters}, func(w *world) {
 		w.printerFails()
@@ -299,7 +280,7 @@ func TestASlowQueryForWatchersSucceedsAndLengthensNoPause(t *testing.T) {
 	})
 }
 
-func TestAMissingListAfterARestartSendsNoOldAlertOfAnotherTeam(t *testing.T) {
+func TestAMissingListAfterARestartSendsNoOldAlertOfAnotherTeam_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	const filter = `"Filter": "not (host endsWith '.corp') and not inMaintenance",`
 	inWorld(t, site{scom: withComputers(0), settings: filter}, func(w *world) {

@@ -43,6 +43,13 @@ func TestAnIdlePagersOutageRaisesAndClearsItsAlarm(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withIdlePager(t, func(v *vendorSite) {
 		v.cutOffPager()
+		v.pass(4 * time.Minute)
+		v.reconnectPager()
+		v.pass(3 * time.Minute)
+		v.expectMoogsoftAlarms("after a short outage", pagerOutage)
+		v.expectRecoveryWithoutIncident()
+
+		v.cutOffPager()
 		v.pass(295 * time.Second)
 		v.expectMoogsoftAlarms("before OutageAlertAfter", pagerOutage)
 
@@ -56,7 +63,7 @@ func TestAnIdlePagersOutageRaisesAndClearsItsAlarm(t *testing.T) {
 	})
 }
 
-func TestAnIdlePagersOutageOutlastsItsPipeline(t *testing.T) {
+func TestAnIdlePagersOutageOutlastsItsPipeline_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	moments := map[string]time.Duration{"before the alarm": 4 * time.Minute, "after the alarm": 6 * time.Minute}
 	for moment, redFor := range moments {
@@ -82,19 +89,7 @@ func TestAnIdlePagersOutageOutlastsItsPipeline(t *testing.T) {
 	}
 }
 
-func TestAnIdlePagersShortOutageRaisesNoAlarm(t *testing.T) {
-	testmain.SkipUnlessReal(t)
-	withIdlePager(t, func(v *vendorSite) {
-		v.cutOffPager()
-		v.pass(4 * time.Minute)
-		v.reconnectPager()
-		v.pass(3 * time.Minute)
-		v.expectMoogsoftAlarms("afterwards", pagerOutage)
-		v.expectRecoveryWithoutIncident()
-	})
-}
-
-func TestAHealthyIdlePagerGetsNoRequestAndRaisesNoAlarm(t *testing.T) {
+func TestAHealthyIdlePagerGetsNoRequestAndRaisesNoAlarm_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withIdlePager(t, func(v *vendorSite) {
 		v.pass(8 * time.Minute)
@@ -107,7 +102,7 @@ func TestAHealthyIdlePagerGetsNoRequestAndRaisesNoAlarm(t *testing.T) {
 	})
 }
 
-func TestALeaderThatAloneCannotReachAnIdlePagerHandsOver(t *testing.T) {
+func TestALeaderThatAloneCannotReachAnIdlePagerHandsOver_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withIdlePager(t, func(v *vendorSite) {
 		v.net.Cut(host("primary"), vendorHost)

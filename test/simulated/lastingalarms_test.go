@@ -42,7 +42,7 @@ func severitiesAt(l *publishertest.Receiver, kind string) (all []int) {
 
 // A new pipeline of a destination with Groups first asks for SCOM's clock. The console's delay lets the sender look at the alarms between
 // that answer and the next.
-func TestAnAlarmAboutSCOMOutlastsItsPipeline(t *testing.T) {
+func TestAnAlarmAboutSCOMOutlastsItsPipeline_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	const delay = 3 * time.Second
 	deleteGroup := func(w *world) { w.group.DeleteGroup("Contoso.SQL") }
@@ -93,7 +93,7 @@ func TestAnAlarmAboutSCOMOutlastsItsPipeline(t *testing.T) {
 }
 
 // Once the waiting alert is acknowledged in SCOM, the next pipeline has nothing to post that would show the outage.
-func TestAPagersOutageOutlastsItsPipeline(t *testing.T) {
+func TestAPagersOutageOutlastsItsPipeline_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	faults := map[string]struct {
 		status       int
@@ -139,7 +139,7 @@ func TestAPagersOutageOutlastsItsPipeline(t *testing.T) {
 }
 
 // In a quiet hour only a heartbeat shows that a LAM is down, and the next pipeline sends none before it has read SCOM.
-func TestAnIdleLAMsOutageOutlastsItsPipeline(t *testing.T) {
+func TestAnIdleLAMsOutageOutlastsItsPipeline_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	const alarm = "destination-outage-default"
 	for event, replace := range newPipelines {

@@ -7,10 +7,12 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/test/testmain"
 )
 
 // The partner of a node in a forgotten maintenance goes down.
-func TestTheNoLeaderAlarmNamesAMaintenanceAndItsCommand(t *testing.T) {
+func TestTheNoLeaderAlarmNamesAMaintenanceAndItsCommand_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	takeover := action(cluster.ImpasseLeaderLost.Cause(), wording.Facts{Subject: "primary", Away: anyText, URL: anyText})
 	leave := action(cluster.ImpasseMaintenance.Cause(), wording.Facts{Subject: "primary", URL: anyText})
 	why := explanation(cluster.ImpasseMaintenance.Cause(), wording.Facts{

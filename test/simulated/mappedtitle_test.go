@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
-func TestAWebhookGetsTheTitleAndLinkOfAlertsAndAlarms(t *testing.T) {
+func TestAWebhookGetsTheTitleAndLinkOfAlertsAndAlarms_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	const destinations = `"Destinations": [{"Name": "hook", "Type": "webhook", "Url": "http://hook:80/x", "Body": "object",
 		"Mapping": {"key": "event.signature", "text": "(closed ? 'Closed: ' : 'Open: ') + event.title + ' ' + event.link"}}],`
 	inWorld(t, site{lams: noLAM, settings: quick + destinations}, func(w *world) {

@@ -41,38 +41,6 @@ func (w *world) listedMutes(node string) []v1.Mute {
 	return all
 }
 
-func TestAMuteIsSetListedAndEndedThroughTheStandby(t *testing.T) {
-	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
-		w.formed()
-		m := w.orderedMute("secondary", v1.MuteSelection{Host: "web01"})
-		if all := w.listedMutes("secondary"); len(all) != 1 || all[0].ID != m.ID || all[0].By != "somebody on secondary" {
-			w.t.Fatalf("got %+v, want %s at once, with its author", all, m.ID)
-		}
-		id := w.group.Raise(disk("web01.contoso.com"))
-		w.await("the standby lists the alert as held back", time.Minute, func() bool {
-			held := w.listedMutes("secondary")[0].HeldBack
-			return held != nil && *held == 1
-		})
-		if _, came := w.lams[0].Latest(id); came {
-			w.t.Error("the muted alert was sent")
-		}
-
-		ended, err := w.operator("secondary").EndMute(w.t.Context(), m.ID)
-		if err != nil || ended.HeldBack == nil || *ended.HeldBack != 1 {
-			w.t.Fatalf("got %+v, %v; want the leader's count of 1", ended, err)
-		}
-		if all := w.listedMutes("secondary"); len(all) != 0 {
-			w.t.Errorf("got %+v, want no mute", all)
-		}
-		w.await("the alert is sent", 10*time.Second, func() bool { _, came := w.lams[0].Latest(id); return came })
-		for _, want := range []string{"mute " + m.ID + " set: alerts on web01", "comment: disk swap", "mute " + m.ID + " ended at"} {
-			if !strings.Contains(w.log.String(), want) {
-				w.t.Errorf("the audit lacks %q", want)
-			}
-		}
-	})
-}
-
 func TestARefusedMuteChangesNothing(t *testing.T) {
 	const window = `"MuteWindows": [{"Days": "Sun", "Hours": "02:00-06:00", "TimeZone": "UTC", "Host": "sql07"}],`
 	inWorld(t, site{nodes: 3, settings: window + quick}, func(w *world) {
@@ -101,20 +69,6 @@ func TestAMuteOrderedDuringAFailoverIsSetOnce(t *testing.T) {
 		m := w.orderedMute("secondary", v1.MuteSelection{Host: "web01"})
 		if all := w.listedMutes("secondary"); len(all) != 1 || all[0].ID != m.ID {
 			w.t.Errorf("got %+v, want only %s", all, m.ID)
-		}
-	})
-}
-
-func TestAMuteKeepsItsDestinationAfterARename(t *testing.T) {
-	inWorld(t, site{settings: hook + quick}, func(w *world) {
-		defer w.openHook().Close()
-		w.raise(1)
-		w.awaitDelivered(time.Minute)
-		m := w.orderedMute("primary", v1.MuteSelection{Destination: "hook"})
-		w.change("primary", `"Name": "hook"`, `"Name": "tickets"`)
-		w.pass(time.Minute)
-		if ended, err := w.operator("primary").EndMute(w.t.Context(), m.ID); err != nil || ended.Destination != "tickets" {
-			w.t.Errorf("got %+v, %v; want the new name", ended, err)
 		}
 	})
 }

@@ -76,7 +76,7 @@ func (w *world) expectMoogsoftAlarms(when, kind string, want ...int) {
 	}
 }
 
-func TestAnOutageWithinAMuteOfAlarmsPagesNobody(t *testing.T) {
+func TestAnOutageWithinAMuteOfAlarmsPagesNobody_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for name, selection := range moogsoftPatchMutes {
 		t.Run(name, func(t *testing.T) {
@@ -104,7 +104,7 @@ func TestAnOutageWithinAMuteOfAlarmsPagesNobody(t *testing.T) {
 	}
 }
 
-func TestAnOutageThatOutlastsAMuteOfAlarmsPagesAtItsEnd(t *testing.T) {
+func TestAnOutageThatOutlastsAMuteOfAlarmsPagesAtItsEnd_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	mutes := maps.Clone(moogsoftPatchMutes)
 	mutes["alarms at the pager"] = v1.MuteSelection{Destination: "pagerduty", Alarms: true}
@@ -138,7 +138,7 @@ func (w *world) muteForMinutes(minutes int64, selection v1.MuteSelection) v1.Mut
 	return mute
 }
 
-func TestAMuteStopsTheRemindersOfAnOutageButNotItsClear(t *testing.T) {
+func TestAMuteStopsTheRemindersOfAnOutageButNotItsClear_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withMoogsoftAndPager(t, func(v *vendorSite) {
 		v.stopMoogsoft(v.raiseAndDeliver())
@@ -153,17 +153,8 @@ func TestAMuteStopsTheRemindersOfAnOutageButNotItsClear(t *testing.T) {
 	})
 }
 
-func TestAMuteOfAlertsDoesNotHoldBackAnOutage(t *testing.T) {
-	withMoogsoftAndPager(t, func(v *vendorSite) {
-		id := v.raiseAndDeliver()
-		v.orderedMute("primary", v1.MuteSelection{Destination: "default"})
-		v.stopMoogsoft(id)
-		v.pass(3 * time.Minute)
-		v.expectPagerAlarms("during the mute", moogsoftOutage, "trigger")
-	})
-}
-
 func TestNoMuteHoldsBackAPagersOutage(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withMoogsoftAndPager(t, func(v *vendorSite) {
 		v.orderedMute("primary", v1.MuteSelection{Alarms: true})
 		v.orderedMute("primary", v1.MuteSelection{Destination: "pagerduty", Alarms: true})

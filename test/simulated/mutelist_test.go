@@ -10,6 +10,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/hostname"
+	"scomconnector/test/testmain"
 )
 
 func onHosts(hosts ...string) v1.MuteSelection {
@@ -102,6 +103,7 @@ func TestTheMuteFormTakesAPastedTable(t *testing.T) {
 }
 
 func TestAnExtendedMuteHoldsItsAlertsBackUntilItsNewEnd(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
 		w.formed()
 		m := w.orderMute(onHosts("web01", "web02"), 2*time.Minute, "patching")

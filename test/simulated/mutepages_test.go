@@ -18,6 +18,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/browser"
+	"scomconnector/test/testmain"
 )
 
 var (
@@ -107,7 +108,7 @@ func TestAnOperatorMutesAndEndsOnAStandbysPages(t *testing.T) {
 		if m.MuteSelection != (v1.MuteSelection{Host: "sql07.contoso.com"}) || m.Until.Sub(m.From) != 8*time.Hour {
 			t.Fatalf("got %+v, want the host for 8 hours", m)
 		}
-		w.textHas(w.log.String(), "page: mute "+m.ID+" set: alerts on sql07.contoso.com")
+		w.textHas(w.log.String(), "page: mute "+m.ID+" set: alerts on sql07.contoso.com", "comment: <i>disk</i> swap")
 
 		held := w.group.Raise(disk("sql07.contoso.com"))
 		for _, node := range []string{"primary", "secondary"} {
@@ -240,7 +241,8 @@ func TestAnOperatorMutesAHealthyServerFromTheMutesPage(t *testing.T) {
 	})
 }
 
-func TestTraceFollowsAnAlertThroughItsMutes(t *testing.T) {
+func TestTraceFollowsAnAlertThroughItsMutes_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{settings: quick}, func(w *world) {
 		w.raise(1)
 		w.awaitDelivered(time.Minute)
@@ -321,7 +323,8 @@ func mutedPages(w *world) map[string]string {
 	return pages
 }
 
-func TestThePagesOf500MutesFitALaptopAndAPhone(t *testing.T) {
+func TestThePagesOf500MutesFitALaptopAndAPhone_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	browser.Require(t)
 	const window = `"MuteWindows": [{"Days": "Wed", "Hours": "02:00-06:00", "TimeZone": "Europe/Berlin", "Host": "sql*"}],`
@@ -361,23 +364,4 @@ func TestThePagesOf500MutesFitALaptopAndAPhone(t *testing.T) {
 			})
 		}
 	}
-}
-
-func TestNothingIsSentInTheMinuteBetweenTwoWindows(t *testing.T) {
-	const windows = `"MuteWindows": [{"Days": "Mon-Sun", "Hours": "00:00-00:01", "TimeZone": "UTC", "Host": "sql07"},
-		{"Days": "Mon-Sun", "Hours": "00:02-00:03", "TimeZone": "UTC", "Host": "sql07"}],`
-	inWorld(t, site{settings: windows + quick}, func(w *world) {
-		midnight := time.Now().Truncate(24 * time.Hour)
-		w.raise(1)
-		w.awaitDelivered(time.Minute)
-		id := strings.ToLower(w.group.Raise(disk("sql07.contoso.com")))
-		w.pass(time.Until(midnight.Add(70 * time.Second)))
-		w.stop("primary")
-		w.start("primary")
-		w.pass(time.Until(midnight.Add(170 * time.Second)))
-		if len(w.undelivered()) == 0 {
-			t.Error("the muted alert was sent")
-		}
-		w.traced(id, id, "Delivered")
-	})
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/test/testmain"
 )
 
 func TestMutesOfASplitPairWarnAndThenMerge(t *testing.T) {
@@ -47,7 +48,8 @@ func TestMutesOfASplitPairWarnAndThenMerge(t *testing.T) {
 	})
 }
 
-func TestAMuteWarnsOfNoMemberThatCannotLeadAlone(t *testing.T) {
+func TestAMuteWarnsOfNoMemberThatCannotLeadAlone_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3}, func(w *world) {
 		w.pass(time.Minute)
 		w.stop("secondary")

@@ -44,7 +44,7 @@ func (w *world) listenAsLAM(address string) *publishertest.Receiver {
 }
 
 // The change comes while the old pipeline still waits for its LAM's answer.
-func TestANewLAMGetsTheOpenAlertsOnceAndAFurtherLAMNone(t *testing.T) {
+func TestANewLAMGetsTheOpenAlertsOnceAndAFurtherLAMNone_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, settings: quick, node: fewHeartbeats()}, func(w *world) {
 		w.formed() // with 5 alerts
@@ -86,7 +86,8 @@ func TestANewLAMGetsTheOpenAlertsOnceAndAFurtherLAMNone(t *testing.T) {
 }
 
 // The destination has skipped 2 older alerts, has 3, and lacks one that is muted.
-func TestANewReceiverGetsExactlyTheAlertsOfTheOldOne(t *testing.T) {
+func TestANewReceiverGetsExactlyTheAlertsOfTheOldOne_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	const pages = `"Type": "webhook", "Body": "object", "Pages": true, "FirstStart": "now"`
 	move := func(w *world) {
 		w.change("primary", "old:80", "next:80", `"UrlSecret": "plain:(hidden)"`, `"UrlSecret": "plain:/key"`)
@@ -119,9 +120,6 @@ func TestANewReceiverGetsExactlyTheAlertsOfTheOldOne(t *testing.T) {
 		"a chat":    {1, `"Type": "slack", "UrlSecret": "plain:/key"`, move, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if name != "a new address" {
-				testmain.SkipUnlessReal(t)
-			}
 			inWorld(t, site{nodes: c.nodes, settings: `"MinPollCycleTime": 10,`, node: fewHeartbeats()}, func(w *world) {
 				var old, next recordedBodies
 				defer w.serve("old:80", &old)()
@@ -179,6 +177,7 @@ func (r *recordedBodies) count(text string) (n int) {
 }
 
 func TestARoutingKeyThatChangesInItsFileGetsTheOpenAlerts(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	home, other := t.TempDir(), strings.Repeat("b", 32)
 	rig.WriteSecret(t, filepath.Join(home, "primary"), "key", strings.Repeat("a", 32))
 	const pager = `"Destinations": [{"Name": "pager", "Type": "pagerduty", "Url": "http://pager:80", "RoutingKey": "file:key"}],`
@@ -230,7 +229,8 @@ func TestOnlyAnotherRoutingKeyLeavesIncidentsBehind(t *testing.T) {
 	})
 }
 
-func TestANewAlertmanagerGetsTheOpenAlertsByItself(t *testing.T) {
+func TestANewAlertmanagerGetsTheOpenAlertsByItself_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withAlertmanager(t, site{settings: quick}, func(w *world, am *alertmanager) {
 		w.warning("Disk")
 		am.shows(time.Minute, "Disk warning")

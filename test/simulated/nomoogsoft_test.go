@@ -17,7 +17,7 @@ import (
 // moogsoftsWords leaves out names that scripts rely on, such as "lams" in JSON, and the test's account svc-moogsoft.
 var moogsoftsWords = regexp.MustCompile(`.{0,80}(Moog|MOOG|\bLAMs?\b).{0,80}`)
 
-func TestASiteWithoutMoogsoftIsNeverToldOfIt(t *testing.T) {
+func TestASiteWithoutMoogsoftIsNeverToldOfIt_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	const entry = `"Destinations": [{"Name": "default", "Type": "webhook", "Url": "http://hook:80/scom", "Body": "wrapped", "Filter": "name != 'held'",
 		"Mapping": {"key": "event.signature", "text": "description"}}], "OutageAlertAfter": 30,`

@@ -31,7 +31,7 @@ func (v *vendorSite) oauthStandIn(r recipe) {
 	v.server.RequireOAuth(v.tokens)
 }
 
-func TestATokenIsKeptAndRenewedWithoutDelayingAnAlert(t *testing.T) {
+func TestATokenIsKeptAndRenewedWithoutDelayingAnAlert_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	atEach(t, oauthRecipes, site{}, func(v *vendorSite, _ string) {
 		delivers := func(when string, tokens int) {

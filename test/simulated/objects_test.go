@@ -83,7 +83,8 @@ func TestAWaitingAlertIsFoundByItsObject(t *testing.T) {
 }
 
 // A pager's incident ends when the alert is resolved, and Moogsoft's only when it is closed.
-func TestTheOverviewCountsTheOpenAlertsOfEachDestination(t *testing.T) {
+func TestTheOverviewCountsTheOpenAlertsOfEachDestination_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withRecipe(t, printedRecipe(t, "pagerduty"), site{nodes: 3, node: fewHeartbeats()}, func(v *vendorSite) {
 		v.await("the Primary leads", time.Minute, func() bool { return v.leader() == "primary" })
 		v.awaitVoters()
@@ -105,7 +106,7 @@ func TestTheOverviewCountsTheOpenAlertsOfEachDestination(t *testing.T) {
 	})
 }
 
-func TestTheSkippedAlertsOfAnAddedDestinationAreOnlyCounted(t *testing.T) {
+func TestTheSkippedAlertsOfAnAddedDestinationAreOnlyCounted_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, node: fewHeartbeats()}, func(w *world) {
 		defer w.openHook().Close()

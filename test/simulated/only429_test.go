@@ -8,9 +8,11 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
-func TestADestinationThatAnswersOnly429CountsAsDown(t *testing.T) {
+func TestADestinationThatAnswersOnly429CountsAsDown_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withRecipe(t, printedRecipe(t, "pagerduty"), site{settings: `"OutageAlertAfter": 20,`}, func(v *vendorSite) {
 		expect := func(when string, level v1.Level, severities ...int) {
 			v.t.Helper()

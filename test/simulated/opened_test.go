@@ -7,9 +7,11 @@ import (
 
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
-func TestEachDestinationCountsAnAlertAsOpenedOnce(t *testing.T) {
+func TestEachDestinationCountsAnAlertAsOpenedOnce_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withRecipe(t, reminding(t, "pagerduty", 3), site{nodes: 3}, func(v *vendorSite) {
 		counts := func(destination, severity string, n int) string {
 			return fmt.Sprintf("alerts_opened_total{destination=%q,severity=%q} %d\n", destination, severity, n)

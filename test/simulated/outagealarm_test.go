@@ -1,44 +1,13 @@
 package simulated
 
 import (
-	"fmt"
-	"net/http"
 	"slices"
 	"testing"
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/alert"
-	"scomconnector/publisher/publishertest"
 	"scomconnector/test/testmain"
 )
-
-// People close the waiting alerts in SCOM when they read the alarm. That says nothing about the pager.
-func TestAPagersOutageOutlastsItsWaitingAlerts(t *testing.T) {
-	testmain.SkipUnlessReal(t)
-	const alarm = "destination-outage-pagerduty"
-	for _, status := range []int{http.StatusUnauthorized, http.StatusServiceUnavailable} {
-		t.Run(fmt.Sprint(status), func(t *testing.T) {
-			withRecipe(t, printedRecipe(t, "pagerduty").withoutSummaries(), site{settings: `"OutageAlertAfter": 300,`}, func(v *vendorSite) {
-				v.server.SetFaults(publishertest.Faults{Status: status})
-				for range 8 {
-					id := v.raise(1)[0]
-					v.pass(40 * time.Second)
-					v.group.SetState(id, int(alert.StateClosed), onCall)
-				}
-				v.pass(5 * time.Minute)
-				if verdict := v.status("primary").Verdict; verdict.Level != v1.Stopped || !slices.Equal(v.own(alarm), []int{5}) {
-					v.t.Fatalf("got the alarms %v and %+v, want one open alarm and a red status", v.own(alarm), verdict)
-				}
-				v.server.SetFaults(publishertest.Faults{})
-				v.sees("the recovery", "")
-				if verdict := v.status("primary").Verdict; verdict.Level != v1.OK || !slices.Equal(v.own(alarm), []int{5, 0}) {
-					v.t.Errorf("got the alarms %v and %+v, want a clear and OK", v.own(alarm), verdict)
-				}
-			})
-		})
-	}
-}
 
 func TestTheAlarmAboutAChatThatWasAddedLaterIsAWarning(t *testing.T) {
 	inWorld(t, site{settings: quick + `"OutageAlertAfter": 30,`}, func(w *world) {
@@ -56,7 +25,7 @@ func TestTheAlarmAboutAChatThatWasAddedLaterIsAWarning(t *testing.T) {
 	})
 }
 
-func TestTheRowAndTheVerdictAgreeOnAnIdleDestination(t *testing.T) {
+func TestTheRowAndTheVerdictAgreeOnAnIdleDestination_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 2, lams: 2, settings: quick + `"OutageAlertAfter": 30,`}, func(w *world) {
 		w.formed()

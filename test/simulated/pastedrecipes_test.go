@@ -18,6 +18,7 @@ import (
 var formerWebhooks = []string{"jira", "ntfy", "google-chat", "mattermost"}
 
 func TestThePastedWebhooksStillCarryAnAlertThroughItsLife(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	pastedChatLife := strings.ReplaceAll(chatLife, "New", "Open")
 	lives := map[string]string{"jira": jiraLife, "ntfy": ntfyLife, "google-chat": pastedChatLife, "mattermost": pastedChatLife}
@@ -73,14 +74,12 @@ func (v *vendorSite) wantLastToEnd(id string) {
 }
 
 // The manual's entries have the same Name, Filter and secret files as the webhooks.
-func TestAWebhookThatIsChangedToItsTypeContinuesWhereItWas(t *testing.T) {
+func TestAWebhookThatIsChangedToItsTypeContinuesWhereItWas_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for _, name := range formerWebhooks {
 		for how, edit := range entryEdits {
 			t.Run(name+" "+how, func(t *testing.T) {
-				if how != "while it runs" {
-					testmain.SkipUnlessReal(t)
-				}
 				withRecipe(t, pastedRecipe(t, name), site{settings: `"MinPollCycleTime": 10,`}, func(v *vendorSite) {
 					older := v.raiseOlder()
 					first := v.group.Raise(diskFull)
@@ -114,7 +113,8 @@ func TestAWebhookThatIsChangedToItsTypeContinuesWhereItWas(t *testing.T) {
 	}
 }
 
-func TestUndoingTheChangeToATypeSendsNothingAgain(t *testing.T) {
+func TestUndoingTheChangeToATypeSendsNothingAgain_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEachEntry(t, []recipe{pastedRecipe(t, "jira"), pastedRecipe(t, "ntfy")}, func(v *vendorSite) {
 		pasted := parseRecipes(v.t, "["+v.entry+"]")[0]
 		v.group.Raise(diskFull)
@@ -127,7 +127,7 @@ func TestUndoingTheChangeToATypeSendsNothingAgain(t *testing.T) {
 }
 
 // Such a close is made from the stored data alone, which the webhook has written.
-func TestATypeClosesAVanishedAlertThatItsWebhookHasSent(t *testing.T) {
+func TestATypeClosesAVanishedAlertThatItsWebhookHasSent_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for _, name := range formerWebhooks {
@@ -145,7 +145,8 @@ func TestATypeClosesAVanishedAlertThatItsWebhookHasSent(t *testing.T) {
 	}
 }
 
-func TestAnotherTopicOrJiraKeyGetsTheOpenAlerts(t *testing.T) {
+func TestAnotherTopicOrJiraKeyGetsTheOpenAlerts_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	const otherJiraKey = "5107a7ed-0000-4000-8000-000000000002"
 	edits := map[string][]string{"jira": {"file:jira-key", "file:other"}, "ntfy": {`"Topic":"scom"`, `"Topic":"other"`}}
 	atEach(t, pagingTypes, site{}, func(v *vendorSite, name string) {
@@ -168,7 +169,8 @@ func TestAnotherTopicOrJiraKeyGetsTheOpenAlerts(t *testing.T) {
 	})
 }
 
-func TestThePreviewOfAChangeToATypeWarnsOfNoLoss(t *testing.T) {
+func TestThePreviewOfAChangeToATypeWarnsOfNoLoss_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for _, name := range formerWebhooks {
 		t.Run(name, func(t *testing.T) {

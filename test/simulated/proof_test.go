@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"net/http"
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 func (w *world) expectLevel(when string, want v1.Level) v1.Verdict {
@@ -68,7 +68,8 @@ func withWrongURL(t *testing.T, closeURL string, nodes int, f func(v *vendorSite
 	})
 }
 
-func TestAWrongURLIsAnOutageUntilItAcceptsAnAlert(t *testing.T) {
+func TestAWrongURLIsAnOutageUntilItAcceptsAnAlert_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, closeURL := range closeURLs {
 		for event, replace := range newPipelines {
 			t.Run(name+"/"+event, func(t *testing.T) {
@@ -91,9 +92,14 @@ func TestAWrongURLIsAnOutageUntilItAcceptsAnAlert(t *testing.T) {
 	}
 }
 
-func TestACorrectedURLEndsItsOutageWithoutAnAlert(t *testing.T) {
+func TestOnlyACorrectedURLEndsItsOutageWithoutAnAlert_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withWrongURL(t, "none", 1, func(v *vendorSite) {
-		v.pass(time.Minute)
+		v.change("primary", "'excluded'", "'another'")
+		v.keepsLevel("after a change of the Filter", time.Minute, v1.Stopped)
+		_, tried := v.callAPI("primary", http.MethodPost, "/api/v1/try", `{"what": "lam"}`)
+		v.textHas(tried, "no alert waits")
+
 		v.change("primary", vendorHost+"/api/events", vendorHost+"/api/v2/events")
 		v.pass(30 * time.Second)
 		v.expectLevel("after the correction", v1.OK)
@@ -101,17 +107,8 @@ func TestACorrectedURLEndsItsOutageWithoutAnAlert(t *testing.T) {
 	})
 }
 
-func TestANewFilterDoesNotCorrectAWrongURL(t *testing.T) {
-	withWrongURL(t, "none", 1, func(v *vendorSite) {
-		v.change("primary", "'excluded'", "'another'")
-		v.keepsLevel("after the change", time.Minute, v1.Stopped)
-		if _, tried := v.callAPI("primary", http.MethodPost, "/api/v1/try", `{"what": "lam"}`); !strings.Contains(tried, "no alert waits") {
-			v.t.Errorf("got %s from try, want that nothing can be retried", tried)
-		}
-	})
-}
-
-func TestAFailureThatMayHavePassedIsAmberAndWakesNobody(t *testing.T) {
+func TestAFailureThatMayHavePassedIsAmberAndWakesNobody_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, c := range map[string]struct {
 		closeURL string
 		status   int
@@ -144,7 +141,8 @@ func TestAFailureThatMayHavePassedIsAmberAndWakesNobody(t *testing.T) {
 	}
 }
 
-func TestAConnectionProvesTheRecoveryOfAPagerThatHadNone(t *testing.T) {
+func TestAConnectionProvesTheRecoveryOfAPagerThatHadNone_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	afterFailedPage(t, "none", 1, func(v *vendorSite) { v.net.Cut(host("primary"), vendorHost) }, func(v *vendorSite) {
 		v.pass(3 * time.Minute)
 		v.expectLevel("after the close", v1.Stopped)
@@ -154,7 +152,8 @@ func TestAConnectionProvesTheRecoveryOfAPagerThatHadNone(t *testing.T) {
 	})
 }
 
-func TestARestartDoesNotEndTheOutageOfAnIdleLAM(t *testing.T) {
+func TestARestartDoesNotEndTheOutageOfAnIdleLAM_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{settings: quick}, func(w *world) {
 		w.raise(1)
 		w.awaitDelivered(time.Minute)
@@ -174,21 +173,8 @@ func TestARestartDoesNotEndTheOutageOfAnIdleLAM(t *testing.T) {
 	})
 }
 
-func TestARestartKeepsTheBeginningOfAnOutageOfSCOM(t *testing.T) {
-	inWorld(t, site{settings: quick}, func(w *world) {
-		w.pass(20 * time.Second)
-		alarmedOutages["SCOM"].begin(w)
-		w.pass(100 * time.Second)
-		before := w.expectLevel("before the restart", v1.Stopped)
-		w.crashAndStart("primary")
-		w.pass(20 * time.Second)
-		if after := w.expectLevel("after the restart", v1.Stopped); before.Since.Sub(after.Since).Abs() > time.Second {
-			w.t.Errorf("got an outage since %v, want %v", after.Since, before.Since)
-		}
-	})
-}
-
-func TestAPagerThatRejectsEverythingIsDown(t *testing.T) {
+func TestAPagerThatRejectsEverythingIsDown_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEach(t, []string{"jira", "pagerduty"}, site{settings: `"OutageAlertAfter": 20,`}, func(v *vendorSite, name string) {
 		v.group.Raise(diskFull)
 		v.pass(20 * time.Second)
@@ -226,6 +212,7 @@ func (v *vendorSite) raiseAcceptedAlert() {
 }
 
 func TestAPagerThatRejectsAlertsIsDownAlthoughItAcceptsTests(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEach(t, pagers, site{settings: `"OutageAlertAfter": 20,`}, func(v *vendorSite, name string) {
 		v.server.SetFaults(findsDiskFullInvalid)
 		first := v.group.Raise(diskFull)
@@ -252,7 +239,8 @@ func TestAPagerThatRejectsAlertsIsDownAlthoughItAcceptsTests(t *testing.T) {
 	})
 }
 
-func TestNeitherATestNorACloseProvesThatAPagerAcceptsAlerts(t *testing.T) {
+func TestNeitherATestNorACloseProvesThatAPagerAcceptsAlerts_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, status := range []int{http.StatusForbidden, http.StatusNotFound} {
 		t.Run(http.StatusText(status), func(t *testing.T) {
 			atEach(t, []string{"pagerduty", "ntfy"}, site{}, func(v *vendorSite, _ string) {
@@ -274,7 +262,8 @@ func TestNeitherATestNorACloseProvesThatAPagerAcceptsAlerts(t *testing.T) {
 	}
 }
 
-func TestAPagersAlarmStaysOpenUntilItAcceptsAnAlert(t *testing.T) {
+func TestAPagersAlarmStaysOpenUntilItAcceptsAnAlert_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEach(t, []string{"pagerduty"}, site{settings: `"OutageAlertAfter": 20,`}, func(v *vendorSite, name string) {
 		blocksAlerts := publishertest.RejectRule{If: opensAtPager.Match, Status: http.StatusForbidden}
 		v.server.SetFaults(publishertest.Faults{RejectRules: []publishertest.RejectRule{blocksAlerts}})
@@ -293,7 +282,8 @@ func TestAPagersAlarmStaysOpenUntilItAcceptsAnAlert(t *testing.T) {
 	})
 }
 
-func TestAnAcceptedCloseIsNoReasonToParkAPage(t *testing.T) {
+func TestAnAcceptedCloseIsNoReasonToParkAPage_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEach(t, pagers, site{}, func(v *vendorSite, _ string) {
 		earlier := v.group.Raise(diskFull)
 		v.pass(20 * time.Second)
@@ -310,7 +300,8 @@ func TestAnAcceptedCloseIsNoReasonToParkAPage(t *testing.T) {
 	})
 }
 
-func TestARejectedPageIsRetriedAsSoonAsATestIsAccepted(t *testing.T) {
+func TestARejectedPageIsRetriedAsSoonAsATestIsAccepted_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEach(t, []string{"pagerduty"}, site{}, func(v *vendorSite, _ string) {
 		v.change("primary", quick, "") // for the usual UpperTimeoutBound
 
@@ -325,7 +316,8 @@ func TestARejectedPageIsRetriedAsSoonAsATestIsAccepted(t *testing.T) {
 	})
 }
 
-func TestMalformedAlertsAmongAcceptedOnesAreNoOutage(t *testing.T) {
+func TestMalformedAlertsAmongAcceptedOnesAreNoOutage_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEach(t, pagers, site{settings: `"OutageAlertAfter": 20,`}, func(v *vendorSite, name string) {
 		v.server.SetFaults(findsDiskFullInvalid)
 		for range 2 {
@@ -340,7 +332,8 @@ func TestMalformedAlertsAmongAcceptedOnesAreNoOutage(t *testing.T) {
 	})
 }
 
-func TestACorrectedMappingEndsTheFaultOfRejectedAlerts(t *testing.T) {
+func TestACorrectedMappingEndsTheFaultOfRejectedAlerts_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	fail := func(v *vendorSite) { v.server.SetFaults(rejectsOpenAlerts(http.StatusUnprocessableEntity)) }
 	afterFailedPage(t, "none", 1, fail, func(v *vendorSite) {
 		v.keepsLevel("after the close", time.Minute, v1.Degraded)

@@ -92,7 +92,7 @@ func TestEachPrintedEntryCarriesAnAlertThroughItsLife(t *testing.T) {
 	}
 }
 
-func TestTheWebhookRecipesOfTheSecondReleaseWorkAsBefore(t *testing.T) {
+func TestTheWebhookRecipesOfTheSecondReleaseWorkAsBefore_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	var messages []string
@@ -227,7 +227,8 @@ func TestAChatNamesEachChangeOfState(t *testing.T) {
 	})
 }
 
-func TestAChatNamesARiseAndARulesNewFault(t *testing.T) {
+func TestAChatNamesARiseAndARulesNewFault_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEachEntry(t, []recipe{reminding(t, "google-chat", 2), reminding(t, "mattermost", 2)}, func(v *vendorSite) {
 		warning := diskFull
 		warning.Severity = scomtest.Warning
@@ -241,7 +242,8 @@ func TestAChatNamesARiseAndARulesNewFault(t *testing.T) {
 	})
 }
 
-func TestAChatIsToldOfAStormWithin90Seconds(t *testing.T) {
+func TestAChatIsToldOfAStormWithin90Seconds_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	maxMessages := map[string]int{"slack": 16, "teams": 16, "google-chat": 50, "mattermost": 20}
 	atEachWithoutSummaries(t, slices.Sorted(maps.Keys(maxMessages)), func(v *vendorSite, name string) {
 		v.group.Raise(diskFull) // so that the storm waits for the rate limit
@@ -271,7 +273,7 @@ func TestAChatIsToldOfAStormWithin90Seconds(t *testing.T) {
 	})
 }
 
-func TestAVanishedAlertIsClosedByItsName(t *testing.T) {
+func TestAVanishedAlertIsClosedByItsName_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	atEach(t, vendors, site{settings: `"ReconcileMinutes": 5, "MinPollCycleTime": 15,`}, func(v *vendorSite, name string) {
 		id := v.group.Raise(diskFull)
@@ -289,7 +291,7 @@ func TestAVanishedAlertIsClosedByItsName(t *testing.T) {
 }
 
 // An outage is neither tested with an event nor reported afterwards, since people would see both.
-func TestWithAWrongKeyAlertsWaitAndNothingElseIsSent(t *testing.T) {
+func TestWithAWrongKeyAlertsWaitAndNothingElseIsSent_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	const secret = "wrongWrongWrongWrongWrongWrong00"
 	wrong := map[string]struct {
@@ -358,7 +360,8 @@ func TestAPagersWrongURLIsRedAndNamedAsTheCause(t *testing.T) {
 	})
 }
 
-func TestPeopleAreToldThatSCOMCannotBeRead(t *testing.T) {
+func TestPeopleAreToldThatSCOMCannotBeRead_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEach(t, vendors, site{settings: `"OutageAlertAfter": 30,`}, func(v *vendorSite, name string) {
 		v.consoles[0].SetFaults(scomtest.Faults{Status: http.StatusServiceUnavailable})
 		v.await("the alarm", 5*time.Minute, func() bool { return v.seen() != "" })

@@ -28,7 +28,8 @@ func (v *vendorSite) pagesPromptly(during, limit time.Duration) {
 	}
 }
 
-func TestEachAlertOfAStormGetsOneReminderInAnInterval(t *testing.T) {
+func TestEachAlertOfAStormGetsOneReminderInAnInterval_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	n := testmain.Size(100, 2000)
 	interval := time.Duration(n) * 1800 * time.Millisecond
 	withRecipe(t, reminding(t, "pagerduty", int(interval.Minutes())).withoutSummaries(), site{}, func(v *vendorSite) {
@@ -47,7 +48,8 @@ func TestEachAlertOfAStormGetsOneReminderInAnInterval(t *testing.T) {
 	})
 }
 
-func TestTooManyRemindersStretchTheIntervalAndLeaveNobodyOut(t *testing.T) {
+func TestTooManyRemindersStretchTheIntervalAndLeaveNobodyOut_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	r := reminding(t, "pagerduty", 1).withoutSummaries()
 	r["MaxRequestsPerMinute"] = 24 // so a round of 36 takes over three minutes
 	withRecipe(t, r, site{}, func(v *vendorSite) {
@@ -70,7 +72,8 @@ func TestTooManyRemindersStretchTheIntervalAndLeaveNobodyOut(t *testing.T) {
 	})
 }
 
-func TestRemindersOfRulesThatFillTheQueueLeaveNoMonitorOut(t *testing.T) {
+func TestRemindersOfRulesThatFillTheQueueLeaveNoMonitorOut_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	r := reminding(t, "pagerduty", 1).withoutSummaries()
 	r["MaxRequestsPerMinute"] = 24
 	withRecipe(t, r, site{}, func(v *vendorSite) {

@@ -32,7 +32,7 @@ func (w *world) lowly(host string) string {
 const noLow = `"Filter": "priority != 'Low'",` + quick
 
 // What the Filter holds back is sent by order through any node, and from then on Moogsoft is told of it.
-func TestAnAlertThatWasFilteredOutIsSentByOrder(t *testing.T) {
+func TestAnAlertThatWasFilteredOutIsSentByOrder_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, settings: noLow}, func(w *world) {
 		w.formed()
@@ -164,7 +164,8 @@ func TestAnAlertIsSentByOrderToEachKindOfDestination(t *testing.T) {
 }
 
 // With many teams, the record would otherwise grow by all open alerts with each change of any setting.
-func TestAFilteredAlertIsRecordedAgainOnlyForAnotherFilter(t *testing.T) {
+func TestAFilteredAlertIsRecordedAgainOnlyForAnotherFilter_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 1, settings: noLow + `"ReconcileMinutes": 1, "CloseUnknownIds": "accept",`}, func(w *world) {
 		id := w.lowly("sql07.contoso.com")
 		recordedVersion := func() uint64 {

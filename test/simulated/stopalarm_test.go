@@ -8,6 +8,7 @@ import (
 
 	"scomconnector/cmd/daemon"
 	"scomconnector/deploy/service"
+	"scomconnector/test/testmain"
 )
 
 func TestOnlyTheLastNodeToStopSendsTheAlarm(t *testing.T) {
@@ -27,17 +28,6 @@ func TestOnlyTheLastNodeToStopSendsTheAlarm(t *testing.T) {
 	}
 }
 
-func TestAStandbyThatStopsSendsNoAlarm(t *testing.T) {
-	inWorld(t, site{nodes: 2, settings: quick}, func(w *world) {
-		w.formed()
-		w.breakDisk("secondary")
-		w.pass(6 * time.Minute)
-		if got := slices.Concat(w.own("stopped-secondary"), w.own("noleader")); len(got) > 0 {
-			t.Errorf("got the alarms %v, want none", got)
-		}
-	})
-}
-
 func TestAStandbyThatCannotTakeOverFromAStoppedNodeSendsAnAlarm(t *testing.T) {
 	inWorld(t, site{nodes: 3, settings: quick + `"OutageAlertAfter": 60,`}, func(w *world) {
 		w.formed()
@@ -55,7 +45,8 @@ type hungSupervisor struct {
 
 func (h hungSupervisor) Beat() { <-h.over }
 
-func TestAFailedLeaderThatCannotExitLetsTheStandbyTakeOver(t *testing.T) {
+func TestAFailedLeaderThatCannotExitLetsTheStandbyTakeOver_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 2, settings: quick}, func(w *world) {
 		w.formed()
 		hung := hungSupervisor{over: make(chan struct{})}

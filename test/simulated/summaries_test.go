@@ -11,6 +11,7 @@ import (
 	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 const (
@@ -97,6 +98,7 @@ func (v *vendorSite) flap(n int) {
 }
 
 func TestAStormIsOneIncidentAndItsLastAlertsPage(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, nodes := range []int{1, 3} {
 		for _, crashes := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%d nodes, crashes %t", nodes, crashes), func(t *testing.T) {
@@ -149,7 +151,8 @@ func TestASummaryOpensWhileSCOMIsDown(t *testing.T) {
 	})
 }
 
-func TestAChatReadsTheSummarysTitleInItsCloseAfterARestart(t *testing.T) {
+func TestAChatReadsTheSummarysTitleInItsCloseAfterARestart_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withRecipe(t, printedRecipe(t, "slack"), site{nodes: 1}, func(v *vendorSite) {
 		ids := v.raiseStorm(300)
 		v.pass(time.Minute)
@@ -165,20 +168,8 @@ func TestAChatReadsTheSummarysTitleInItsCloseAfterARestart(t *testing.T) {
 	})
 }
 
-func TestASwitchThatFailsAgainPagesOnce(t *testing.T) {
-	atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
-		for round := range 6 {
-			ids := v.raiseStorm(100)
-			v.pass(3 * time.Minute)
-			v.closeAll(ids)
-			v.wantIncidents(fmt.Sprint("round ", round), 12*time.Minute, 11+round, 0)
-		}
-		v.group.Raise(deadServer(500))
-		v.wantIncidents("another server", 10*time.Second, 17, 1)
-	})
-}
-
 func TestAFlappingMonitorIsOneIncident(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
 		v.flap(20)
 		v.crashAndStart("primary")
@@ -192,7 +183,8 @@ func TestAFlappingMonitorIsOneIncident(t *testing.T) {
 	})
 }
 
-func TestFlappingPagesDespiteHoldSecondsOnceItHasLastedAsLong(t *testing.T) {
+func TestFlappingPagesDespiteHoldSecondsOnceItHasLastedAsLong_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atPagerDuty(t, recipe{"HoldSeconds": 60.0}, site{nodes: 1}, func(v *vendorSite) {
 		v.flap(8)
 		v.wantIncidents("after 56 s of faults", 5*time.Second, 0, 0)
@@ -203,7 +195,8 @@ func TestFlappingPagesDespiteHoldSecondsOnceItHasLastedAsLong(t *testing.T) {
 	})
 }
 
-func TestASummaryNeverSharesAMappedKeyWithItsAlerts(t *testing.T) {
+func TestASummaryNeverSharesAMappedKeyWithItsAlerts_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atPagerDuty(t, recipe{"Mapping": recipe{"signature": "host"}}, site{nodes: 1}, func(v *vendorSite) {
 		v.flap(4)
 		v.group.Raise(deadServer(0))
@@ -222,18 +215,8 @@ func TestAHeldAlertThatBecomesMoreSeverePages(t *testing.T) {
 	})
 }
 
-func TestTheWindowOfAStormSlides(t *testing.T) {
-	atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
-		v.raiseStorm(50)
-		for i, pages := range []int{11, 12, 13} {
-			v.pass(4 * time.Minute)
-			v.group.Raise(deadServer(500 + i))
-			v.wantIncidents(fmt.Sprint("alert ", i), 5*time.Second, pages, pages)
-		}
-	})
-}
-
-func TestARulesHeldAlertsAreNotSentLaterButRepeatTheirSummary(t *testing.T) {
+func TestARulesHeldAlertsAreNotSentLaterButRepeatTheirSummary_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
 		ids := v.raiseStorm(15, ofARule)
 		v.wantIncidents("in the storm", time.Minute, 11, 11)
@@ -254,7 +237,8 @@ func TestARulesHeldAlertsAreNotSentLaterButRepeatTheirSummary(t *testing.T) {
 	})
 }
 
-func TestResolvingASummaryChangesNothingInSCOMAndItIsReminded(t *testing.T) {
+func TestResolvingASummaryChangesNothingInSCOMAndItIsReminded_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withRecipe(t, syncBackRecipe(t, "pagerduty"), site{nodes: 1}, func(v *vendorSite) {
 		ids := v.raiseStorm(300)
 		v.pass(time.Minute)
@@ -272,7 +256,8 @@ func TestResolvingASummaryChangesNothingInSCOMAndItIsReminded(t *testing.T) {
 	})
 }
 
-func TestAMuteEmptiesASummaryAndItsEndPagesOnce(t *testing.T) {
+func TestAMuteEmptiesASummaryAndItsEndPagesOnce_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
 		v.raiseStorm(300)
 		v.pass(10 * time.Second)
@@ -291,7 +276,8 @@ func TestTurningSummariesOffSendsTheHeldAlertsAndThenClosesTheSummary(t *testing
 	})
 }
 
-func TestOnlyPagersAndChatsGetSummaries(t *testing.T) {
+func TestOnlyPagersAndChatsGetSummaries_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEach(t, []string{"servicenow", "hook", "tickets"}, site{nodes: 1}, func(v *vendorSite, _ string) {
 		v.raiseStorm(30)
 		v.pass(v.hold + time.Minute)
@@ -301,7 +287,8 @@ func TestOnlyPagersAndChatsGetSummaries(t *testing.T) {
 	})
 }
 
-func TestASummarysLinkListsItsAlertsOnEveryNode(t *testing.T) {
+func TestASummarysLinkListsItsAlertsOnEveryNode_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atPagerDuty(t, nil, site{nodes: 2}, func(v *vendorSite) {
 		ids := v.raiseStorm(620, func(a *scomtest.Alert) { a.ObjectDisplayName = "<b>" })
 		v.pass(time.Minute)

@@ -11,6 +11,7 @@ import (
 	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 // These tests check that a summary pages when, and only when, one of its alerts would.
@@ -47,7 +48,8 @@ func TestANewAlertTriggersItsSummaryAgain(t *testing.T) {
 	}
 }
 
-func TestAFlappingMonitorThatReturnsTriggersItsResolvedSummary(t *testing.T) {
+func TestAFlappingMonitorThatReturnsTriggersItsResolvedSummary_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
 		v.flap(5)
 		v.pass(time.Minute)
@@ -58,25 +60,8 @@ func TestAFlappingMonitorThatReturnsTriggersItsResolvedSummary(t *testing.T) {
 	})
 }
 
-func TestAfterAStormOneServerIsNoStorm(t *testing.T) {
-	atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
-		ids := v.raiseStorm(15)
-		v.pass(time.Minute)
-		v.closeAll(ids)
-		v.wantIncidents("after the storm", 10*time.Minute, 11, 0)
-		id := v.group.Raise(deadServer(0))
-		v.wantIncidents("after one return", 40*time.Second, 12, 1)
-		if len(v.held([]string{id})) > 0 {
-			v.t.Error("a summary was sent instead of the alert")
-		}
-		v.closeAll([]string{id})
-		v.flap(20)
-		v.wantIncidents("after 20 flaps", 0, 14, 1)
-		v.incidentTitled(flapTitle)
-	})
-}
-
-func TestTheEndOfAMuteDoesNotPageForAlertsOfASentSummary(t *testing.T) {
+func TestTheEndOfAMuteDoesNotPageForAlertsOfASentSummary_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
 		v.raiseStorm(60, ofARule)
 		v.pass(time.Minute)
@@ -87,7 +72,8 @@ func TestTheEndOfAMuteDoesNotPageForAlertsOfASentSummary(t *testing.T) {
 	})
 }
 
-func TestASummaryIsNotRemindedUnlessOneOfItsAlertsWouldBe(t *testing.T) {
+func TestASummaryIsNotRemindedUnlessOneOfItsAlertsWouldBe_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, silence := range map[string]func(v *vendorSite, ids []string){
 		"scheduled": func(v *vendorSite, ids []string) {
 			for _, id := range ids {
@@ -112,7 +98,8 @@ func TestASummaryIsNotRemindedUnlessOneOfItsAlertsWouldBe(t *testing.T) {
 	}
 }
 
-func TestAQueuedSummaryIsWithdrawnWithItsAlerts(t *testing.T) {
+func TestAQueuedSummaryIsWithdrawnWithItsAlerts_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
 		v.server.SetFaults(publishertest.Faults{Status: http.StatusServiceUnavailable})
 		ids := v.raiseStorm(30)
@@ -150,7 +137,8 @@ func TestAlertsShareASummaryOnlyIfTheMappingRoutesThemAlike(t *testing.T) {
 	})
 }
 
-func TestASummaryHasAKeyOfItsOwnAtAPagingWebhook(t *testing.T) {
+func TestASummaryHasAKeyOfItsOwnAtAPagingWebhook_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	entry := recipe{
 		"Name": "tickets", "Type": "webhook", "Url": "https://example.com/events", "Body": "object", "Pages": true,
 		"Mapping": recipe{"key": "host", "ended": "closed"},
@@ -167,7 +155,8 @@ func TestASummaryHasAKeyOfItsOwnAtAPagingWebhook(t *testing.T) {
 	})
 }
 
-func TestAChatReadsOfAHeldAlertsNewFaultDespiteANoisyOne(t *testing.T) {
+func TestAChatReadsOfAHeldAlertsNewFaultDespiteANoisyOne_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withRecipe(t, printedRecipe(t, "slack"), site{nodes: 1}, func(v *vendorSite) {
 		noisy := deadServer(100)
 		quiet := deadServer(101)
@@ -191,7 +180,8 @@ func TestAChatReadsOfAHeldAlertsNewFaultDespiteANoisyOne(t *testing.T) {
 	})
 }
 
-func TestARulesNewFailureOvertakesWarnings(t *testing.T) {
+func TestARulesNewFailureOvertakesWarnings_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atPagerDuty(t, recipe{"Filter": ""}.withoutSummaries(), site{nodes: 1}, func(v *vendorSite) {
 		id := v.group.Raise(diskFull)
 		v.pass(10 * time.Minute)

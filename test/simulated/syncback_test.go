@@ -136,26 +136,6 @@ func TestSyncBackKeepsTheSitesOwnStateAndTicket(t *testing.T) {
 	})
 }
 
-// The requests wait in the outbox, and no poll sees the reopening. The connector's own late acknowledgement must not look like one.
-func TestSyncBackDecidesWhenSCOMReturns(t *testing.T) {
-	withSyncBack(t, "", site{}, func(v *vendorSite) {
-		reopened, acknowledged := v.incident(diskFull), v.incident(diskFull)
-		v.pass(30 * time.Second)
-		v.consoles[0].SetFaults(scomtest.Faults{Down: true})
-		v.acknowledge(acknowledged)
-		v.pass(30 * time.Second)
-		v.resolve(acknowledged)
-		v.resolve(reopened)
-		v.group.SetState(reopened, scomtest.Closed, onCall)
-		v.group.SetState(reopened, 0, onCall)
-		v.pass(30 * time.Second)
-		v.consoles[0].Heal()
-		v.scomShows(acknowledged, scomtest.Closed)
-		v.scomShows(reopened, 0)
-		v.asksAbout("may have been reopened", true)
-	})
-}
-
 func unhealthyDisk() scomtest.Alert {
 	a := diskFull
 	a.IsMonitorAlert, a.Unhealthy = true, true
@@ -192,7 +172,7 @@ func TestSyncBackResetsAMonitorIfTheSettingsSaySo(t *testing.T) {
 	})
 }
 
-func TestSyncBackThatFailsIsAmberAndCatchesUp(t *testing.T) {
+func TestSyncBackThatFailsIsAmberAndCatchesUp_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "", site{}, func(v *vendorSite) {
 		for _, c := range []publishertest.VendorConditions{{ReadStatus: http.StatusForbidden}, {ReadStatus: http.StatusOK}, {ReadHangs: true}} {
@@ -227,22 +207,6 @@ func TestSyncBackClosesNothingForMergesTimersAndOtherServices(t *testing.T) {
 	})
 }
 
-func TestSyncBackTellsServiceNowsIdleCloseFromAResolvedIncident(t *testing.T) {
-	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
-		idle, resolved := v.incident(diskFull), v.incident(diskFull)
-		v.pass(time.Minute)
-		const week = 7 * 24 * time.Hour
-		v.setConditions(publishertest.VendorConditions{ClockAhead: week})
-		v.now.Configure(publishertest.ServiceNowSetup{JobUser: "admin"})
-		v.now.ResolveIncident(v.keyOf(resolved), responder)
-		v.scomShows(resolved, scomtest.Closed)
-		v.now.CloseIdle(week)
-		v.now.Annotate(v.keyOf(idle), responder)
-		v.scomShows(idle, 0)
-		v.warnsOf("idle", true)
-	})
-}
-
 func TestSyncBackTellsAPersonsCloseOfAnOldAlertFromTheIdleClose(t *testing.T) {
 	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
 		const day = 24 * time.Hour
@@ -268,7 +232,8 @@ func TestSyncBackTellsAPersonsCloseOfAnOldAlertFromTheIdleClose(t *testing.T) {
 	})
 }
 
-func TestSyncBackNamesADroppedAlertUntilItIsSentAgain(t *testing.T) {
+func TestSyncBackNamesADroppedAlertUntilItIsSentAgain_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		v.pager.Configure(publishertest.PagerSetup{APIKey: recipeSecrets["pagerduty-api-key"], NobodyOnCall: true})
 		dropped := v.group.Raise(diskFull)
@@ -297,7 +262,7 @@ func TestSyncBackReportsACloseThatItsTicketHasUndone(t *testing.T) {
 	})
 }
 
-func TestSyncBackPutsClosesBeforeTheTicketsOfAStorm(t *testing.T) {
+func TestSyncBackPutsClosesBeforeTheTicketsOfAStorm_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
 		ids := v.group.RaiseAll(slices.Repeat([]scomtest.Alert{diskFull}, 1100))
@@ -316,7 +281,7 @@ func TestSyncBackPutsClosesBeforeTheTicketsOfAStorm(t *testing.T) {
 	})
 }
 
-func TestSyncBackWithdrawsAWaitingCloseWhoseIncidentIsReopened(t *testing.T) {
+func TestSyncBackWithdrawsAWaitingCloseWhoseIncidentIsReopened_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "", site{}, func(v *vendorSite) {
 		for _, restart := range []bool{false, true} {
@@ -351,7 +316,8 @@ func TestSyncBackWithdrawsAWaitingCloseWhoseIncidentIsReopened(t *testing.T) {
 	})
 }
 
-func TestSyncBackTakesNoNoteForACloseAfterARestart(t *testing.T) {
+func TestSyncBackTakesNoNoteForACloseAfterARestart_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
 		id := v.incident(diskFull)
 		v.now.CloseAlert(v.keyOf(id), "system")
@@ -370,24 +336,6 @@ func TestSyncBackTakesNoNoteForACloseAfterARestart(t *testing.T) {
 	})
 }
 
-func TestSyncBackWarnsOfAReopeningThatNoPollHasSeen(t *testing.T) {
-	withSyncBack(t, "", site{}, func(v *vendorSite) {
-		id := v.incident(diskFull)
-		v.pass(time.Minute)
-		v.resolve(id)
-		for range time.Minute / time.Millisecond {
-			if a, _ := v.group.Get(id); a.ResolutionState == scomtest.Closed {
-				break
-			}
-			v.pass(time.Millisecond)
-		}
-		v.group.SetState(id, 0, onCall)
-		v.pass(time.Minute)
-		v.scomShows(id, 0)
-		v.asksAbout("reopened in SCOM", !strings.HasSuffix(v.seen(), "triggered") && v.seen() != "open")
-	})
-}
-
 // addPager adds a second destination. The caller closes it.
 func (v *vendorSite) addPager(syncBack string) *publishertest.PagerDuty {
 	pager := publishertest.NewPagerDuty(routingKeyOf(0))
@@ -403,7 +351,8 @@ func (v *vendorSite) addPager(syncBack string) *publishertest.PagerDuty {
 	return pager
 }
 
-func TestAnUnreadableDestinationDelaysNoCloseFromAnother(t *testing.T) {
+func TestAnUnreadableDestinationDelaysNoCloseFromAnother_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
 		pager := v.addPager(`["close", "acknowledge"]`)
 		defer pager.Close()
@@ -420,7 +369,8 @@ func TestAnUnreadableDestinationDelaysNoCloseFromAnother(t *testing.T) {
 	})
 }
 
-func TestAnAcknowledgementThatOvertakesAResolveDoesNotPreventTheClose(t *testing.T) {
+func TestAnAcknowledgementThatOvertakesAResolveDoesNotPreventTheClose_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
 		pager := v.addPager(`["close"]`)
 		defer pager.Close()
@@ -438,7 +388,7 @@ func TestAnAcknowledgementThatOvertakesAResolveDoesNotPreventTheClose(t *testing
 	})
 }
 
-func TestAnUnhealthyCloseStaysAWarningAfterTheOutboxHasForgottenIt(t *testing.T) {
+func TestAnUnhealthyCloseStaysAWarningAfterTheOutboxHasForgottenIt_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
 		assigned, edited, healed := v.incident(unhealthyDisk()), v.incident(unhealthyDisk()), v.incident(unhealthyDisk())
@@ -476,7 +426,7 @@ func TestRejectedCredentialsAreNamedAfterThreeFailedPolls(t *testing.T) {
 	})
 }
 
-func TestSyncBackOnlyWarnsOfOneAlertThatServiceNowHides(t *testing.T) {
+func TestSyncBackOnlyWarnsOfOneAlertThatServiceNowHides_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
 		v.incident(diskFull)

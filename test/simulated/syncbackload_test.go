@@ -32,7 +32,7 @@ func routingKeyOf(team int) string { return fmt.Sprintf("simulatedRoutingKey%013
 
 // `make figures-syncback` prints this test's figures at full size. It is not a Benchmark, because those cannot
 // use simulated time.
-func TestSyncBackOnALargeAccount(t *testing.T) {
+func TestSyncBackOnALargeAccount_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	ours, others := testmain.Size(500, 2000), testmain.Size(5000, 20_000)
 	var entries []string
@@ -169,7 +169,7 @@ func (v *vendorSite) manyIncidents(n int) (ids []string) {
 	return ids
 }
 
-func TestAHundredResolvesAtOnceAreFollowedWithinAMinute(t *testing.T) {
+func TestAHundredResolvesAtOnceAreFollowedWithinAMinute_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		ids := v.manyIncidents(100)
@@ -183,7 +183,7 @@ func TestAHundredResolvesAtOnceAreFollowedWithinAMinute(t *testing.T) {
 	})
 }
 
-func TestANewLeaderFollowsAResolveInAServiceThatItHasNotFoundYet(t *testing.T) {
+func TestANewLeaderFollowsAResolveInAServiceThatItHasNotFoundYet_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		ids := v.manyIncidents(200)
@@ -197,7 +197,7 @@ func TestANewLeaderFollowsAResolveInAServiceThatItHasNotFoundYet(t *testing.T) {
 	})
 }
 
-func TestTheResolveOfALargeGroupDelaysNoOtherResolve(t *testing.T) {
+func TestTheResolveOfALargeGroupDelaysNoOtherResolve_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		v.configurePager(publishertest.PagerSetup{Group: true})
@@ -219,7 +219,7 @@ func TestTheResolveOfALargeGroupDelaysNoOtherResolve(t *testing.T) {
 	})
 }
 
-func TestAnotherToolsStormInOneOfOurServicesDelaysNothing(t *testing.T) {
+func TestAnotherToolsStormInOneOfOurServicesDelaysNothing_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		known := v.manyIncidents(2)[0]
@@ -233,7 +233,7 @@ func TestAnotherToolsStormInOneOfOurServicesDelaysNothing(t *testing.T) {
 	})
 }
 
-func TestRetriesOfAStormOfUnhealthyClosesAreNotAmber(t *testing.T) {
+func TestRetriesOfAStormOfUnhealthyClosesAreNotAmber_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		other := v.incident(diskFull)
@@ -258,7 +258,7 @@ func TestRetriesOfAStormOfUnhealthyClosesAreNotAmber(t *testing.T) {
 }
 
 // The slow console outlasts the first reading of the incident, so each acknowledgement has to be confirmed again.
-func TestALargeGroupsAcknowledgementIsConfirmedByOneLookUp(t *testing.T) {
+func TestALargeGroupsAcknowledgementIsConfirmedByOneLookUp_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		v.configurePager(publishertest.PagerSetup{Group: true})
@@ -276,7 +276,7 @@ func TestALargeGroupsAcknowledgementIsConfirmedByOneLookUp(t *testing.T) {
 }
 
 // Each of the storm's closes waits for its own ticket number, which needs several calls.
-func TestAStormThatIsResolvedBeforeItsTicketsAreWrittenDelaysNoOtherClose(t *testing.T) {
+func TestAStormThatIsResolvedBeforeItsTicketsAreWrittenDelaysNoOtherClose_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		other := v.incident(diskFull)

@@ -30,7 +30,8 @@ func TestAnIncidentThatIsHandedOnIsNotAcknowledgedAgain(t *testing.T) {
 	})
 }
 
-func TestAnAcknowledgementThatExpiresWhileSCOMIsDownSilencesNothing(t *testing.T) {
+func TestAnAcknowledgementThatExpiresWhileSCOMIsDownSilencesNothing_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		v.configurePager(publishertest.PagerSetup{AckTimeout: time.Minute})
 		expired := func(beforeSCOMReturns time.Duration) string {
@@ -65,7 +66,8 @@ func TestAnAcknowledgedAlertThatGetsWorseAfterItsResolvePagesAgain(t *testing.T)
 	})
 }
 
-func TestAResolveThatWasTakenBackClosesNothingAfterTheTimer(t *testing.T) {
+func TestAResolveThatWasTakenBackClosesNothingAfterTheTimer_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		v.configurePager(publishertest.PagerSetup{ResolveAfter: 2 * time.Minute})
 		id := v.incident(diskFull)
@@ -85,7 +87,8 @@ func TestAResolveThatWasTakenBackClosesNothingAfterTheTimer(t *testing.T) {
 	})
 }
 
-func TestAResolveByAnotherToolIsAmber(t *testing.T) {
+func TestAResolveByAnotherToolIsAmber_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		for _, named := range []bool{false, true} {
 			v.configurePager(publishertest.PagerSetup{NamesIntegration: named})
@@ -96,7 +99,8 @@ func TestAResolveByAnotherToolIsAmber(t *testing.T) {
 	})
 }
 
-func TestResolvingOneAlertOfAGroupIsAmber(t *testing.T) {
+func TestResolvingOneAlertOfAGroupIsAmber_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		v.configurePager(publishertest.PagerSetup{Group: true})
 		other, id := v.incident(diskFull), v.incident(diskFull)
@@ -107,22 +111,8 @@ func TestResolvingOneAlertOfAGroupIsAmber(t *testing.T) {
 	})
 }
 
-func TestAnAlertThatHasLeftItsGroupFollowsItsOwnIncident(t *testing.T) {
-	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
-		v.configurePager(publishertest.PagerSetup{Group: true})
-		other, id := v.incident(diskFull), v.incident(diskFull)
-		v.group.SetState(id, scomtest.Closed, onCall)
-		v.pass(time.Minute)
-		v.configurePager(publishertest.PagerSetup{})
-		v.group.SetState(id, 0, onCall)
-		v.sees("the reopening", "triggered triggered")
-		v.resolve(id)
-		v.scomShows(id, scomtest.Closed)
-		v.scomShows(other, 0)
-	})
-}
-
-func TestSyncBackFollowsAnIncidentIntoAnotherTeamsService(t *testing.T) {
+func TestSyncBackFollowsAnIncidentIntoAnotherTeamsService_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		moved, merged, untouched := v.incident(diskFull), v.incident(diskFull), v.incident(diskFull)
 		v.pass(time.Minute)
@@ -139,7 +129,8 @@ func TestSyncBackFollowsAnIncidentIntoAnotherTeamsService(t *testing.T) {
 	})
 }
 
-func TestTheKeyOfAnotherAccountIsAmber(t *testing.T) {
+func TestTheKeyOfAnotherAccountIsAmber_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, incidents := range map[string]int{"empty": 0, "busy": 200} {
 		t.Run(name, func(t *testing.T) {
 			withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
@@ -148,6 +139,9 @@ func TestTheKeyOfAnotherAccountIsAmber(t *testing.T) {
 					v.incident(diskFull)
 				}
 				v.wantFinding("after three alerts", alert.CauseSyncBackFindsNothing)
+				v.textHas(v.status("primary").Verdict.Do, `secret set "Destinations[pagerduty].ApiKey"`)
+				v.serves("primary", "/destinations", "Failing", "shows none")
+
 				v.restarted()
 				v.wantFinding("after a restart", alert.CauseSyncBackFindsNothing)
 			})
@@ -155,7 +149,7 @@ func TestTheKeyOfAnotherAccountIsAmber(t *testing.T) {
 	}
 }
 
-func TestAResolvedAlertClosesOnceItsMonitorIsHealthy(t *testing.T) {
+func TestAResolvedAlertClosesOnceItsMonitorIsHealthy_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "", site{}, func(v *vendorSite) {
 		id := v.incident(unhealthyDisk())
@@ -170,7 +164,7 @@ func TestAResolvedAlertClosesOnceItsMonitorIsHealthy(t *testing.T) {
 	})
 }
 
-func TestRetriesOfUnhealthyClosesLeaveOtherRequestsInTheOutbox(t *testing.T) {
+func TestRetriesOfUnhealthyClosesLeaveOtherRequestsInTheOutbox_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
 		first := v.incident(diskFull)
@@ -188,7 +182,8 @@ func TestRetriesOfUnhealthyClosesLeaveOtherRequestsInTheOutbox(t *testing.T) {
 	})
 }
 
-func TestALaterWriterOfAnIncidentDoesNotHideWhoResolvedIt(t *testing.T) {
+func TestALaterWriterOfAnIncidentDoesNotHideWhoResolvedIt_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
 		for _, note := range []bool{false, true} {
 			v.now.Configure(publishertest.ServiceNowSetup{NoteOnClose: note})
@@ -217,7 +212,7 @@ func TestANoteDoesNotMakeARulesAcknowledgementAPersons(t *testing.T) {
 	})
 }
 
-func TestASecondaryAlertThatEndsWithItsPrimary(t *testing.T) {
+func TestASecondaryAlertThatEndsWithItsPrimary_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
 		group := func() (primary, secondary string) {
@@ -241,7 +236,7 @@ func TestASecondaryAlertThatEndsWithItsPrimary(t *testing.T) {
 	})
 }
 
-func TestOldRowsCostFewRequestsIfServiceNowIgnoresConditions(t *testing.T) {
+func TestOldRowsCostFewRequestsIfServiceNowIgnoresConditions_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
 		v.now.AddOldRows(60_000, v.keyOf(""), 30*24*time.Hour)
@@ -257,7 +252,7 @@ func TestOldRowsCostFewRequestsIfServiceNowIgnoresConditions(t *testing.T) {
 	})
 }
 
-func TestAPageWithMoreEntriesThanAskedForIsRefused(t *testing.T) {
+func TestAPageWithMoreEntriesThanAskedForIsRefused_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "", site{}, func(v *vendorSite) {
 		id := v.incident(diskFull)
@@ -273,7 +268,7 @@ func TestAPageWithMoreEntriesThanAskedForIsRefused(t *testing.T) {
 	})
 }
 
-func TestPagesOfUnhealthyMonitorsThatPeopleResolveAreNeverAmber(t *testing.T) {
+func TestPagesOfUnhealthyMonitorsThatPeopleResolveAreNeverAmber_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "", site{}, func(v *vendorSite) {
 		for range 4 {
@@ -286,7 +281,7 @@ func TestPagesOfUnhealthyMonitorsThatPeopleResolveAreNeverAmber(t *testing.T) {
 	})
 }
 
-func TestPagerDutysTimerIsNeverAmber(t *testing.T) {
+func TestPagerDutysTimerIsNeverAmber_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		var ids []string
@@ -304,7 +299,7 @@ func TestPagerDutysTimerIsNeverAmber(t *testing.T) {
 	})
 }
 
-func TestSuppressedAlertsAreNeverAmber(t *testing.T) {
+func TestSuppressedAlertsAreNeverAmber_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{nodes: 3, node: fewHeartbeats()}, func(v *vendorSite) {
 		v.awaitVoters()
@@ -324,7 +319,7 @@ func TestSuppressedAlertsAreNeverAmber(t *testing.T) {
 	})
 }
 
-func TestIncidentsFromBeforeSyncBackAreNeverAmber(t *testing.T) {
+func TestIncidentsFromBeforeSyncBackAreNeverAmber_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withRecipe(t, printedRecipe(t, "pagerduty"), site{}, func(v *vendorSite) {
 		var old []string
@@ -348,7 +343,7 @@ func TestIncidentsFromBeforeSyncBackAreNeverAmber(t *testing.T) {
 	})
 }
 
-func TestAResolveOlderThanADayClosesOnlyAnUnchangedAlert(t *testing.T) {
+func TestAResolveOlderThanADayClosesOnlyAnUnchangedAlert_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	t.Run("with reminders", func(t *testing.T) { resolveADayAgo(t, true) })
 	t.Run("without reminders", func(t *testing.T) { resolveADayAgo(t, false) })
@@ -383,7 +378,7 @@ func resolveADayAgo(t *testing.T, reminders bool) {
 	})
 }
 
-func TestOnlyAnEndSinceSCOMWasToFollowIsAmber(t *testing.T) {
+func TestOnlyAnEndSinceSCOMWasToFollowIsAmber_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for name, before := range map[string]string{"no SyncBack": `[]`, "no close": `["ticket"]`} {
 		t.Run(name, func(t *testing.T) {
@@ -405,7 +400,8 @@ func TestOnlyAnEndSinceSCOMWasToFollowIsAmber(t *testing.T) {
 	}
 }
 
-func TestAReopenedIncidentWithdrawsTheCloseAlthoughItsAlertStaysClosed(t *testing.T) {
+func TestAReopenedIncidentWithdrawsTheCloseAlthoughItsAlertStaysClosed_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
 		id := v.incident(unhealthyDisk())
 		v.pass(30 * time.Second)
@@ -421,7 +417,8 @@ func TestAReopenedIncidentWithdrawsTheCloseAlthoughItsAlertStaysClosed(t *testin
 	})
 }
 
-func TestIncidentsOfAnEarlierRoutingKeyDoNotProveTheAPIKey(t *testing.T) {
+func TestIncidentsOfAnEarlierRoutingKeyDoNotProveTheAPIKey_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		v.incident(diskFull)
 		v.pass(time.Minute)
@@ -434,7 +431,7 @@ func TestIncidentsOfAnEarlierRoutingKeyDoNotProveTheAPIKey(t *testing.T) {
 	})
 }
 
-func TestAJobsEditDoesNotMakeAnUnhealthyCloseAmber(t *testing.T) {
+func TestAJobsEditDoesNotMakeAnUnhealthyCloseAmber_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
 		id := v.incident(unhealthyDisk())

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 const noRecord = `"RecordDays": 0,`
@@ -52,7 +53,8 @@ func (w *world) showsDiskFull(when, node string) {
 	}
 }
 
-func TestARejectedAlertKeepsItsNameWhateverAWebhookMaps(t *testing.T) {
+func TestARejectedAlertKeepsItsNameWhateverAWebhookMaps_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ mapping, node string }{
 		"constants, from the record": {`"type": "'incident'", "source": "'SCOM'"`, ""},
@@ -90,7 +92,8 @@ func TestARejectedAlertKeepsItsNameWhateverAWebhookMaps(t *testing.T) {
 	}
 }
 
-func TestWithoutARecordEachTypeNamesAParkedAlertFromItsEvent(t *testing.T) {
+func TestWithoutARecordEachTypeNamesAParkedAlertFromItsEvent_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEach(t, []string{"default", "incidents", "azure", "pagerduty", "servicenow", "slack"}, site{node: noRecord}, func(v *vendorSite, _ string) {
 		v.server.SetFaults(rejectsDiskFull)
 		v.group.Raise(diskFull)

@@ -48,7 +48,7 @@ func TestAChatNamesAnAlertThatVanishedWhileNoNodeRan(t *testing.T) {
 	})
 }
 
-func TestANewLeaderNamesManyVanishedAlertsFromItsCopyOfTheRecord(t *testing.T) {
+func TestANewLeaderNamesManyVanishedAlertsFromItsCopyOfTheRecord_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	atEach(t, []string{"slack"}, site{nodes: 3}, func(v *vendorSite, _ string) {
 		ids := v.raiseNamed(1200) // more than one reconcile asks for
@@ -66,7 +66,7 @@ func TestANewLeaderNamesManyVanishedAlertsFromItsCopyOfTheRecord(t *testing.T) {
 	})
 }
 
-func TestAChatGetsTheCloseOfAVanishedAlertWithoutARecord(t *testing.T) {
+func TestAChatGetsTheCloseOfAVanishedAlertWithoutARecord_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	atEach(t, []string{"slack"}, site{node: `"RecordDays": 0,`}, func(v *vendorSite, _ string) {
 		id := v.raiseNamed(2)[0]

@@ -10,10 +10,12 @@ import (
 
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // SCOM's web monitors search the status as text. Indented JSON, or a second field named level, would break them unnoticed.
-func TestTheManualsMonitorsForSCOMSeeEachFaultOnEveryNode(t *testing.T) {
+func TestTheManualsMonitorsForSCOMSeeEachFaultOnEveryNode_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	row := regexp.MustCompile("(?m)^\\| scomconnector ([^|]+) \\| (contains|does not contain) `([^`]+)`")
 	monitors := row.FindAllStringSubmatch(rig.ReadManualPage(t, "docs/monitoring.md").Text, -1)
 	inWorld(t, site{nodes: 3, node: rig.DefaultTiming}, func(w *world) {

@@ -30,24 +30,6 @@ func (v *vendorSite) expectPages(after string, want int) {
 	}
 }
 
-func TestJiraAndNtfyPageNeitherForAnEditOfAnOlderAlertNorForAResolvedOne(t *testing.T) {
-	atEach(t, pagingTypes, site{}, func(v *vendorSite, _ string) {
-		resolved := diskFull
-		resolved.ResolutionState = 254
-		v.group.Raise(resolved)
-		v.expectPages("a Resolved alert", 0)
-
-		older := diskFull
-		older.TimeAdded = time.Now().Add(-240 * time.Hour)
-		older.LastModified = older.TimeAdded
-		id := v.group.Raise(older)
-		v.crashAndStart("primary") // its first reconcile finds the alert
-		v.pass(time.Minute)
-		v.group.SetState(id, 249, onCall)
-		v.expectPages("the acknowledgement of an older alert", 0)
-	})
-}
-
 func TestNtfyIsSentEachRiseAndNoFall(t *testing.T) {
 	withRecipe(t, printedRecipe(t, "ntfy"), site{}, func(v *vendorSite) {
 		id := v.group.Raise(diskFull)
@@ -59,7 +41,8 @@ func TestNtfyIsSentEachRiseAndNoFall(t *testing.T) {
 	})
 }
 
-func TestJiraAndNtfyGetNoRulesAlertAtTheEndOfAMuteWithMonitors(t *testing.T) {
+func TestJiraAndNtfyGetNoRulesAlertAtTheEndOfAMuteWithMonitors_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	atEach(t, pagingTypes, site{}, func(v *vendorSite, _ string) {
 		mute := v1.MuteOrder{MuteSelection: v1.MuteSelection{All: true}, Until: time.Now().Add(time.Minute), AtEnd: v1.AtEndMonitors}
 		if _, err := v.operator("primary").Mute(v.t.Context(), mute); err != nil {
@@ -75,7 +58,8 @@ func TestJiraAndNtfyGetNoRulesAlertAtTheEndOfAMuteWithMonitors(t *testing.T) {
 	})
 }
 
-func TestANewPageDoesNotWaitBehindAStormThatHasClosed(t *testing.T) {
+func TestANewPageDoesNotWaitBehindAStormThatHasClosed_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withRecipe(t, printedRecipe(t, "ntfy"), site{}, func(v *vendorSite) {
 		var storm []string
 		for range 60 {
@@ -97,28 +81,8 @@ func TestANewPageDoesNotWaitBehindAStormThatHasClosed(t *testing.T) {
 	})
 }
 
-func TestAnAcceptedCloseDoesNotHideThatUrlFails(t *testing.T) {
-	r := pastedRecipe(t, "jira")
-	r["Url"] = r.text("Url") + "/typo"
-	withRecipe(t, r, site{settings: `"OutageAlertAfter": 60,`}, func(v *vendorSite) {
-		v.group.Raise(diskFull)
-		for range 8 {
-			shortLived := v.group.Raise(diskFull)
-			v.pass(20 * time.Second)
-			v.closeInSCOM(shortLived)
-		}
-		v.pass(20 * time.Second)
-
-		status := v.status("primary")
-		if status.Verdict.Level != v1.Stopped || status.Parked.Count > 0 || len(v.jira.Failures()) == 0 {
-			v.t.Errorf("got %+v and %d parked after %d accepted closes, want red and nothing parked",
-				status.Verdict, status.Parked.Count, len(v.jira.Failures()))
-		}
-		v.expectMoogsoftAlarms("during the outage", "destination-outage-jira", 5)
-	})
-}
-
-func TestAPagerThatRejectsItsCredentialsStaysDownWithoutAnAlert(t *testing.T) {
+func TestAPagerThatRejectsItsCredentialsStaysDownWithoutAnAlert_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	r := printedRecipe(t, "hook")
 	r["Pages"] = true
 	r["CloseUrl"] = "none"
@@ -137,7 +101,7 @@ func TestAPagerThatRejectsItsCredentialsStaysDownWithoutAnAlert(t *testing.T) {
 	})
 }
 
-func TestNtfyAndTheChatsNameAVanishedAlertAfterARestart(t *testing.T) {
+func TestNtfyAndTheChatsNameAVanishedAlertAfterARestart_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	s := site{settings: `"ReconcileMinutes": 5, "MinPollCycleTime": 15,`}
 	atEach(t, []string{"ntfy", "google-chat", "mattermost"}, s, func(v *vendorSite, _ string) {

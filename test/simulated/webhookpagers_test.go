@@ -36,7 +36,7 @@ func (v *vendorSite) expectOpenInJira(when string, limit time.Duration, ids ...s
 
 func (v *vendorSite) closeInSCOM(id string) { v.group.SetState(id, scomtest.Closed, onCall) }
 
-func TestJiraFollowsSCOMThroughAFailoverAnOutageAndAVanishedAlert(t *testing.T) {
+func TestJiraFollowsSCOMThroughAFailoverAnOutageAndAVanishedAlert_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	three := site{nodes: 3, node: fewHeartbeats(), settings: `"ReconcileMinutes": 5, "MinPollCycleTime": 10,`}
 	withRecipe(t, printedRecipe(t, "jira"), three, func(v *vendorSite) {
@@ -79,7 +79,8 @@ func TestJiraFollowsSCOMThroughAFailoverAnOutageAndAVanishedAlert(t *testing.T) 
 	})
 }
 
-func TestJiraPagesAgainForALastingFaultThatAPersonHasClosed(t *testing.T) {
+func TestJiraPagesAgainForALastingFaultThatAPersonHasClosed_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	r := printedRecipe(t, "jira")
 	r["RemindMinutes"] = 2
 	withRecipe(t, r, site{}, func(v *vendorSite) {
@@ -95,7 +96,8 @@ func TestJiraPagesAgainForALastingFaultThatAPersonHasClosed(t *testing.T) {
 	})
 }
 
-func TestJiraGetsTheConnectorsAlarmAndItsClear(t *testing.T) {
+func TestJiraGetsTheConnectorsAlarmAndItsClear_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withRecipe(t, printedRecipe(t, "jira"), site{settings: `"OutageAlertAfter": 30,`}, func(v *vendorSite) {
 		v.consoles[0].SetFaults(scomtest.Faults{Status: http.StatusServiceUnavailable})
 		v.await("the alarm", 5*time.Minute, func() bool { return v.seen() == "open" })
@@ -110,7 +112,7 @@ func TestJiraGetsTheConnectorsAlarmAndItsClear(t *testing.T) {
 	})
 }
 
-func TestAnIdleJirasOutageIsRedAndRaisesAnAlarm(t *testing.T) {
+func TestAnIdleJirasOutageIsRedAndRaisesAnAlarm_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withRecipe(t, printedRecipe(t, "jira"), site{settings: `"OutageAlertAfter": 60,`}, func(v *vendorSite) {
 		v.cutOffPager()
@@ -150,7 +152,8 @@ func TestACloseWithoutItsFieldIsParkedAtOnce(t *testing.T) {
 	})
 }
 
-func TestAReceiverThatCanOnlyCreateGetsOnlyOpenAlertsAndAlarms(t *testing.T) {
+func TestAReceiverThatCanOnlyCreateGetsOnlyOpenAlertsAndAlarms_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	r := printedRecipe(t, "hook")
 	r["CloseUrl"] = "none"
 	r["Changes"] = "open-close"
@@ -217,7 +220,8 @@ func TestAWebhookGetsARiseInSeverityButNoFall(t *testing.T) {
 }
 
 // The stand-ins refuse a text that is beyond a limit, and report markup and mentions.
-func TestJiraNtfyAndTheChatsKeepAnAlertsTextPlainAndWithinLimits(t *testing.T) {
+func TestJiraNtfyAndTheChatsKeepAnAlertsTextPlainAndWithinLimits_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	markup := diskFull
 	markup.Name = "Job *nightly* `x` @channel <users/all> <!here> <b>[see](http://127.0.0.1/a)</b>"
 	markup.Description = markup.Name
