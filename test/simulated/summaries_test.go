@@ -99,12 +99,18 @@ func (v *vendorSite) flap(n int) {
 
 func TestAStormIsOneIncidentAndItsLastAlertsPage(t *testing.T) {
 	testmain.SkipUnlessReal(t)
-	for _, nodes := range []int{1, 3} {
-		for _, crashes := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%d nodes, crashes %t", nodes, crashes), func(t *testing.T) {
-				atPagerDuty(t, nil, site{nodes: nodes}, func(v *vendorSite) { v.playStorm(crashes) })
-			})
-		}
+	atPagerDuty(t, nil, site{nodes: 3}, func(v *vendorSite) { v.playStorm(true) })
+}
+
+func TestAStormIsOneIncidentWithOneNodeOrWithoutCrashes_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	for _, c := range []struct {
+		nodes   int
+		crashes bool
+	}{{nodes: 1}, {nodes: 1, crashes: true}, {nodes: 3}} {
+		t.Run(fmt.Sprintf("%d nodes, crashes %t", c.nodes, c.crashes), func(t *testing.T) {
+			atPagerDuty(t, nil, site{nodes: c.nodes}, func(v *vendorSite) { v.playStorm(c.crashes) })
+		})
 	}
 }
 
