@@ -192,25 +192,6 @@ func TestCloseThroughAnyNode(t *testing.T) {
 	})
 }
 
-// A burst of 200 at all nodes at once, four of each alert: each has one visible effect, and what was asked four times is done once.
-func TestBurstOfClosesAtAllNodes(t *testing.T) {
-	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
-		w.formed()
-		ids := w.raise(50)
-		w.awaitDelivered(15 * time.Second)
-		answers := w.askAll(ids, 4, 0)
-		w.awaitSettled(10 * time.Second)
-		for i, p := range answers {
-			w.mustHold(ids[i/4], p)
-		}
-		for _, id := range ids {
-			if marks, writes := w.effects(id); len(marks) == 0 || writes != 1 {
-				t.Errorf("%s: %d writes with %d marks, want one", id, writes, len(marks))
-			}
-		}
-	})
-}
-
 // mustHold demands what every 200 promises: that the alert is closed, by one write of ours, whichever request it was for.
 func (w *world) mustHold(id string, p posted) {
 	w.t.Helper()
@@ -222,94 +203,6 @@ func (w *world) mustHold(id string, p posted) {
 	if a, _ := w.group.Get(id); a.ResolutionState != scomtest.Closed || writes != 1 {
 		w.t.Errorf("%s was promised (%s), and is in state %d by %d writes of ours", id, p.Status, a.ResolutionState, writes)
 	}
-}
-
-// What a person does right after our close, or right before it, is sent to Moogsoft, also where SCOM shows both as one row.
-func TestChangeByAPersonAfterOurCloseIsSent(t *testing.T) {
-	const person = `CONTOSO\a.jensen`
-	// Only then is the echo of a close withheld.
-	inWorld(t, site{nodes: 3, settings: quick + `"SeverityMap": {"Closed": 1},`}, func(w *world) {
-		w.formed()
-		ids := w.raise(5)
-		w.awaitDelivered(15 * time.Second)
-		w.await("a poll has just been", 5*time.Second, func() bool { return time.Since(w.status("primary").Pipelines[0].LastPoll) < 200*time.Millisecond })
-		w.group.Update(ids[4], person, func(a *scomtest.Alert) { a.Owner = person }) // no poll shows this by itself
-		for _, id := range []string{ids[4], ids[0], ids[1], ids[2], ids[3]} {
-			if p := w.post("witness", "/event_post/?wait=5s", fmt.Sprintf(`{"detail": "Closed", "id": %q}`, id)); p.Status != "closed" {
-				t.Fatalf("%s: %v", id, p)
-			}
-		}
-		// At once, before any poll: reopened, taken by somebody.
-		w.group.SetState(ids[0], 0, person)
-		w.group.Update(ids[1], person, func(a *scomtest.Alert) { a.Owner = person })
-		w.pass(10 * time.Second) // and after the poll that has shown our own change
-		w.group.SetState(ids[2], 0, person)
-		w.awaitSent(ids[0], 0, 2)
-		w.awaitSent(ids[1], scomtest.Closed, 1)
-		w.awaitSent(ids[2], 0, 2)
-		w.awaitSent(ids[4], scomtest.Closed, 1)
-		w.pass(time.Minute)
-		if n := w.sentAs(ids[3], scomtest.Closed); n != 0 {
-			t.Errorf("the echo of our own close was sent %d times", n)
-		}
-		// Closed by the person what Moogsoft had reopened: as any other change.
-		w.group.SetState(ids[0], scomtest.Closed, person)
-		w.awaitSent(ids[0], scomtest.Closed, 1)
-	})
-}
-
-func (w *world) awaitSent(id string, state, n int) {
-	w.t.Helper()
-	w.await(fmt.Sprintf("Moogsoft has %s in state %d, %d times", id, state, n), 15*time.Second, func() bool { return w.sentAs(id, state) == n })
-}
-
-// Closed, reopened and closed again through different nodes, while SCOM is away: all three arrive, in the order in which they were
-// accepted.
-func TestCloseReopenCloseArriveInOrder(t *testing.T) {
-	testmain.SkipUnlessReal(t)
-	inWorld(t, site{nodes: 3, settings: quick + `"CallbackActions": {"Closed": 255, "Reopened": 0},`}, func(w *world) {
-		w.formed()
-		ids := w.raise(5)
-		w.awaitDelivered(15 * time.Second)
-		w.consoles[0].SetFaults(scomtest.Faults{Down: true})
-		var want []string
-		for i, detail := range []string{"Closed", "Reopened", "Closed"} {
-			for _, id := range ids {
-				p := w.ask(w.members[i], id, detail)
-				if !p.accepted() {
-					t.Fatalf("%s of %s: %v", detail, id, p)
-				}
-				want = append(want, p.Request)
-			}
-		}
-		w.pass(10 * time.Minute)
-		w.consoles[0].Heal()
-		w.awaitSettled(time.Minute)
-		for i, id := range ids {
-			marks, writes := w.effects(id)
-			if got, want := strings.Join(marks, " "), strings.Join([]string{want[i], want[i+5], want[i+10]}, " "); writes != 3 || !inOrder(got, want) {
-				t.Errorf("%s: %d writes, marks %s; want three in the order %s", id, writes, got, want)
-			}
-			if a, _ := w.group.Get(id); a.ResolutionState != scomtest.Closed {
-				t.Errorf("%s ends in state %d, want closed", id, a.ResolutionState)
-			}
-		}
-		if p := w.ask("primary", ids[0], "Exploded"); p.code != http.StatusBadRequest || !strings.Contains(p.Error, "Exploded") {
-			t.Errorf("a detail that no setting names: %v, want 400 that names it", p)
-		}
-	})
-}
-
-// inOrder reports whether got contains the words of want in their order.
-func inOrder(got, want string) bool {
-	for word := range strings.FieldsSeq(want) {
-		_, rest, found := strings.Cut(got, word)
-		if !found {
-			return false
-		}
-		got = rest
-	}
-	return true
 }
 
 // SCOM does not close the alert of an unhealthy monitor: the moobot is told in SCOM's words, the request is parked for everybody

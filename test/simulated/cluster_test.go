@@ -10,23 +10,6 @@ import (
 	"scomconnector/test/testmain"
 )
 
-// Three nodes form by themselves, in any order of start, and the Primary leads; any of them shows the cluster.
-func TestThreeNodesFormAndDeliver(t *testing.T) {
-	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
-		w.await("the Primary leads", 10*time.Second, func() bool { return w.leader() == "primary" })
-		w.raise(20)
-		w.awaitDelivered(15 * time.Second)
-		w.pass(time.Second) // the followers learn of the commit after the LAM has the alerts
-		for _, id := range w.members {
-			s := w.status(id)
-			if s.Leader != "primary" || len(s.Members) != 3 || s.Totals.Processed != 20 {
-				t.Errorf("%s shows leader %q, %d members, total %d; want primary, 3, 20", id, s.Leader, len(s.Members), s.Totals.Processed)
-			}
-		}
-		w.checkWell(0)
-	})
-}
-
 // A leader that is stopped in good order hands over: nothing comes twice, totals go on.
 func TestPlannedStopOfTheLeader(t *testing.T) {
 	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {

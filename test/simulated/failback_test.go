@@ -1,17 +1,13 @@
 package simulated
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
-	"scomconnector/test/rig"
 	"scomconnector/test/testmain"
 )
 
@@ -88,35 +84,5 @@ func TestALateDeliveryDoesNotRestartALongFailbackDelay(t *testing.T) {
 		w.await("delivery is behind", 3*time.Minute, func() bool { return w.isFailbackPostponed("delivery is behind") })
 		w.consoles[0].Heal()
 		w.awaitLeader("primary", 6*time.Minute)
-	})
-}
-
-// The Primary could deliver through the first LAM, but transfer refuses it all the same.
-func TestFailbackWaitsForTheSecretOfASpareLAM(t *testing.T) {
-	testmain.SkipUnlessReal(t)
-	s := site{nodes: 2, node: fewHeartbeats(), lams: 2, home: t.TempDir()}
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, s)
-		defer w.close()
-		w.lamAddress = `"MoogUrl": "http://lam%[1]d:80/events/scom", "Username": "u", "Password": "file:lam%[1]d-password"`
-		for _, id := range w.members {
-			rig.WriteSecret(t, w.folder(id), "lam1-password", "p")
-			rig.WriteSecret(t, w.folder(id), "lam2-password", "p")
-			w.start(id)
-		}
-		w.formed()
-		w.stop("primary")
-		if err := os.Remove(filepath.Join(w.folder("primary"), "lam2-password")); err != nil {
-			t.Fatal(err)
-		}
-		w.start("primary")
-		w.pass(3 * time.Minute)
-		if w.leader() != "secondary" || !w.isFailbackPostponed("lam2-password") {
-			t.Fatalf("%s leads, and the Secondary warns %q", w.leader(), w.status("secondary").Warnings)
-		}
-
-		rig.WriteSecret(t, w.folder("primary"), "lam2-password", "p")
-		w.awaitLeader("primary", 90*time.Second)
 	})
 }

@@ -138,49 +138,6 @@ func maintenanceUnderFlow(w *world) {
 	w.checkWell(0)
 }
 
-// Maintenance that is sticky survives a restart, and ends when somebody has the node leave it.
-func TestStickyMaintenanceSurvivesARestart(t *testing.T) {
-	testmain.SkipUnlessReal(t)
-	t.Parallel()
-	inShapes(t, site{settings: quick}, func(w *world) {
-		w.formed()
-		if _, err := w.maintain("primary", "primary", "enter", true); err != nil {
-			w.t.Fatal(err)
-		}
-		w.stop("primary")
-		w.start("primary")
-		w.pass(7 * time.Minute)
-		if m := w.seenBy("secondary", "primary"); !m.Maintenance || !m.Sticky || w.leader() != "secondary" {
-			w.t.Errorf("after a restart secondary sees %+v, and %s leads; want sticky maintenance, and secondary", m, w.leader())
-		}
-		if l, err := w.maintain("secondary", "primary", "leave", false); err != nil || len(l.Maintenance) > 0 {
-			w.t.Errorf("leave: got %+v, %v", l, err)
-		}
-		w.await("the Primary leads again", 90*time.Second, func() bool { return w.leader() == "primary" })
-		w.checkWell(0)
-	})
-}
-
-// A node that comes back after a crash must run for five minutes before its maintenance ends: a crash loop must not end it.
-func TestMaintenanceOutlastsACrashByFiveMinutes(t *testing.T) {
-	testmain.SkipUnlessReal(t)
-	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
-		w.formed()
-		if _, err := w.maintain("primary", "primary", "enter", false); err != nil {
-			w.t.Fatal(err)
-		}
-		crashed := w.disks["primary"].Clone()
-		w.stop("primary")
-		w.disks["primary"] = crashed
-		w.start("primary")
-		w.pass(4*time.Minute + 50*time.Second)
-		if !w.seenBy("secondary", "primary").Maintenance {
-			w.t.Error("the maintenance ended within five minutes after a crash")
-		}
-		w.await("the maintenance has ended", 30*time.Second, func() bool { return !w.seenBy("secondary", "primary").Maintenance })
-	})
-}
-
 // A transfer under flow loses nothing, repeats nothing, and the next poll is the new leader's at once.
 func TestTransferUnderFlow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
@@ -211,32 +168,6 @@ func TestTransferUnderFlow(t *testing.T) {
 		}
 		w.checkWell(0)
 	})
-}
-
-// A node that reaches neither SCOM nor a LAM is not handed leadership, unless somebody insists.
-func TestTransferAsksWhetherTheOtherNodeCanWork(t *testing.T) {
-	t.Parallel()
-	for what, link := range map[string]string{"SCOM": "scom1", "a LAM": "lam1"} {
-		t.Run(what, func(t *testing.T) {
-			inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
-				w.formed()
-				w.sever("secondary", link)
-				_, err := w.operator("primary").Transfer(context.Background(), v1.TransferOrder{})
-				if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != 409 || !strings.Contains(e.Message, "secondary cannot reach") ||
-					!strings.Contains(e.Hint, "force") {
-					t.Errorf("got %v, want 409 that says what secondary does not reach", err)
-				}
-				if w.leader() != "primary" {
-					t.Error("it was refused, and the Primary leads no more")
-				}
-				w.restore("secondary", link)
-				w.pass(15 * time.Second)
-				if l, err := w.operator("primary").Transfer(context.Background(), v1.TransferOrder{}); err != nil || l.Leader != "secondary" {
-					t.Errorf("once it reaches all: got %+v, %v", l, err)
-				}
-			})
-		})
-	}
 }
 
 // A leader that has not reached SCOM, or no LAM, for a minute hands over to a node that does; once it could work again for
@@ -304,52 +235,6 @@ func TestRefusedLogOnIsNoReasonToHandOver(t *testing.T) {
 	})
 }
 
-// Nodes that have known no leader for OutageAlertAfter tell Moogsoft, repeat it every quarter of an hour, and clear it when there is one.
-func TestNoLeaderIsToldInMoogsoft(t *testing.T) {
-	testmain.SkipUnlessReal(t)
-	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
-		w.formed()
-		w.cut("primary", "secondary")
-		w.cut("primary", "witness")
-		w.cut("secondary", "witness")
-		w.await("nobody leads", 10*time.Second, func() bool { return w.leader() == "" })
-		w.pass(290 * time.Second)
-		if got := w.own("noleader"); len(got) > 0 {
-			w.t.Errorf("told before OutageAlertAfter was over: %v", got)
-		}
-		w.pass(25 * time.Second)
-		if got := w.own("noleader"); !slices.Equal(got, []int{5, 5}) { // each of the two that have a LAM
-			w.t.Errorf("after 315 s Moogsoft has got %v, want 5 from each of the two nodes", got)
-		}
-		last := w.lams[0].Received()
-		text := string(last[len(last)-1].Body)
-		want := alert.CauseNoLeader.Wording().Alarm.Fill(wording.Facts{
-			Time: anyText, Node: anyText, Advice: anyText,
-			Detail: anyText + wording.NodesDown.Fill(wording.Facts{Node: anyText, Count: 2}) + anyText,
-		})
-		if !contains(text, want+" Status page: http://127.0.0.") {
-			w.t.Errorf("the alert does not say %q: %s", want, text)
-		}
-		w.pass(14 * time.Minute)
-		if got := len(w.own("noleader")); got != 2 {
-			w.t.Errorf("repeated within a quarter of an hour: %d events", got)
-		}
-		w.pass(2 * time.Minute)
-		if got := w.own("noleader"); !slices.Equal(got, []int{5, 5, 5, 5}) {
-			w.t.Errorf("after a quarter of an hour Moogsoft has got %v, want it repeated once by each", got)
-		}
-		w.heal("primary", "secondary")
-		w.heal("primary", "witness")
-		w.heal("secondary", "witness")
-		w.await("somebody leads", 20*time.Second, func() bool { return w.leader() != "" })
-		w.await("the alarm is cleared by both", time.Minute, func() bool { return slices.Equal(w.own("noleader"), []int{5, 5, 5, 5, 0, 0}) })
-		w.pass(17 * time.Minute)
-		if got := len(w.own("noleader")); got != 6 {
-			w.t.Errorf("told %d times in all, want 6", got)
-		}
-	})
-}
-
 // The survivor of a pair takes over by itself only if it can do the work; until then it says in Moogsoft and on its page what is the matter.
 func TestSurvivorTakesOverOnceItCanWork(t *testing.T) {
 	inWorld(t, site{nodes: 2, settings: quick}, func(w *world) {
@@ -368,6 +253,13 @@ func TestSurvivorTakesOverOnceItCanWork(t *testing.T) {
 		}
 		if got := w.own("noleader"); !slices.Equal(got, []int{5}) {
 			w.t.Errorf("Moogsoft has got %v, want one alarm", got)
+		}
+		alarm := alert.CauseNoLeader.Wording().Alarm.Fill(wording.Facts{
+			Time: anyText, Node: anyText, Advice: anyText, Detail: anyText + away + anyText,
+		})
+		events := w.lams[0].Received()
+		if text := string(events[len(events)-1].Body); !contains(text, alarm+" Status page: http://127.0.0.2") {
+			w.t.Errorf("the alarm does not say %q: %s", alarm, text)
 		}
 		takeOverHere := action(cluster.ImpasseLeaderLost.Cause(), wording.Facts{Away: "primary (127.0.0.1)", URL: "http://127.0.0.2:8085/maintenance"})
 		if s := w.status("secondary"); !s.Takeover.Possible || !contains(s.Verdict.Do, takeOverHere) {

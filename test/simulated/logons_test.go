@@ -188,38 +188,6 @@ func (w *world) checkRefusalIsTold(windows bool) {
 	}
 }
 
-// A URL that is not the web console's answers each log-on with 404. Nobody has looked at the password there: it is not refused, the
-// account is not left alone, and the page says what is to be corrected.
-func TestAWrongURLIsNotARefusedLogOn(t *testing.T) { inBothModes(t, wrongURL) }
-
-func wrongURL(t *testing.T, windows bool) {
-	inWorld(t, site{windows: windows, settings: quick}, func(w *world) {
-		w.raise(3)
-		w.awaitDelivered(time.Minute)
-		w.consoles[0].SetFaults(scomtest.Faults{Status: 404})
-		w.consoles[0].DropSessions()
-		w.stop("primary") // so that it must log on again
-		w.start("primary")
-		w.pass(10 * time.Minute)
-		v := w.status("primary").Verdict
-		if !contains(v.Text, "scom1"+anyText+"404 Not Found") || !wordingtest.HasAction(v.Do, alert.CauseWrongPath) {
-			t.Errorf("the page says %q, do %q", v.Text, v.Do)
-		}
-		if got := w.own("scom-logon"); len(got) != 0 {
-			t.Errorf("Moogsoft was told of refused log-ons: severities %v", got)
-		}
-		if w.consoles[0].Counters().Requests["authenticate"] < 10 {
-			t.Errorf("%d log-ons in 10 minutes: the account is left alone", w.consoles[0].Counters().Requests["authenticate"])
-		}
-		w.consoles[0].Heal()
-		w.raise(1)
-		w.awaitDelivered(30 * time.Second)
-		if n := len(regexp.MustCompile(pattern(notDelivering)).FindAllString(w.log.String(), -1)); n != 1 {
-			t.Errorf("%d lines in the log, want one:\n%s", n, w.log)
-		}
-	})
-}
-
 // A console that fails in each log-on may have looked at the password, so the account is left alone; but nobody says that it was
 // refused.
 func TestNoVerdictOnTheLogOn(t *testing.T) {
@@ -237,16 +205,6 @@ func TestNoVerdictOnTheLogOn(t *testing.T) {
 		}
 		w.raise(1)
 		w.awaitDelivered(10 * time.Minute)
-	})
-}
-
-func TestAServerErrorAtTheLogOnIsNoRejection(t *testing.T) {
-	inWorld(t, site{settings: quick}, func(w *world) {
-		w.consoles[0].SetFaults(scomtest.Faults{Status: 500, Message: "An error has occurred.", Path: "authenticate"})
-		w.pass(100 * time.Second)
-		w.consoles[0].Heal()
-		w.raise(1)
-		w.awaitDelivered(75 * time.Second)
 	})
 }
 

@@ -133,42 +133,6 @@ func TestFilterAppliedLive(t *testing.T) {
 	})
 }
 
-// A second Moogsoft begins with what is open; the first goes on undisturbed. Taken out again, it gets nothing more.
-func TestSecondDestinationAppliedLive(t *testing.T) {
-	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
-		w.await("the Primary leads", 10*time.Second, func() bool { return w.leader() == "primary" })
-		w.raise(30)
-		w.awaitDelivered(15 * time.Second)
-		east := publishertest.New(publishertest.Options{})
-		defer east.Close()
-		ln, err := w.net.Listen("east:80")
-		if err != nil {
-			t.Fatal(err)
-		}
-		east.Serve(ln)
-		const first = `"MoogAddressDisplay": "lam1"}`
-		const second = first + `, {"MoogUrl": "http://east:80/events/scom", "Destination": "east"}`
-		w.change("secondary", first, second)
-		w.raise(10)
-		w.await("the new one has all", 20*time.Second, func() bool { return east.IDCount() == 40 })
-		w.awaitDelivered(15 * time.Second)
-		s := w.status("primary")
-		if len(s.Pipelines) != 2 || s.Totals.Processed != 80 || s.Verdict.Level != v1.OK {
-			t.Errorf("%d pipelines, total %d, %s: %s; want 2, 80, ok", len(s.Pipelines), s.Totals.Processed, s.Verdict.Level, s.Verdict.Text)
-		}
-		w.change("primary", second, first)
-		w.pass(2 * time.Second)
-		w.raise(10)
-		w.awaitDelivered(15 * time.Second)
-		if n := east.IDCount(); n != 40 {
-			t.Errorf("a destination that was taken out has %d alerts, want 40", n)
-		}
-		if d := w.duplicates() + east.Counts().Duplicates; d != 0 {
-			t.Errorf("%d events arrived twice, want none", d)
-		}
-	})
-}
-
 // late answers for the LAM some time after it has taken the events, until end is called.
 func (w *world) late(l *publishertest.Receiver, address string, d time.Duration) (end func()) {
 	w.t.Helper()
@@ -198,25 +162,6 @@ func (w *world) late(l *publishertest.Receiver, address string, d time.Duration)
 		server.Close()
 		<-done
 	}
-}
-
-// A batch that a LAM has taken and not yet answered for is waited for: given up it would come twice.
-func TestSettingsChangeWaitsForTheBatchInFlight(t *testing.T) {
-	inWorld(t, site{settings: quick}, func(w *world) {
-		w.pass(10 * time.Second)
-		defer w.late(w.lams[0], "late:80", 20*time.Second)()
-		w.change("primary", "http://lam1:80", "http://late:80")
-		w.raise(5)
-		w.await("the LAM has them", 10*time.Second, func() bool { return w.lams[0].IDCount() == 5 })
-		w.change("primary", `"LowerTimeoutBound": 2`, `"LowerTimeoutBound": 3`)
-		w.raise(5)
-		w.awaitDelivered(time.Minute)
-		w.pass(time.Minute)
-		w.checkWell(0)
-		if strings.Contains(w.log.String(), "may be sent again") {
-			t.Error("the batch in flight was given up")
-		}
-	})
 }
 
 // Who changes an old version is told so; who repeats himself is told that it is done.

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"html"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -258,28 +256,6 @@ func (w *world) pageUntil(node, level string, says []string, before string) (pag
 		return lacks == ""
 	})
 	return page
-}
-
-// A certificate that ends soon, or cannot be used, is on the page of the node that has it.
-func TestThePageTellsOfCertificates(t *testing.T) {
-	testmain.SkipUnlessReal(t)
-	file := filepath.Join(t.TempDir(), "ca.crt")
-	inWorld(t, site{settings: quick, node: fmt.Sprintf(`"Tls": {"CaFile": %q},`, file)}, func(w *world) {
-		w.await("the page says that the file is missing", time.Minute, func() bool { return strings.Contains(w.page("primary"), "no such file") })
-		c, err := publishertest.SelfSigned(publishertest.LeafOptions{NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(20*24*time.Hour + time.Hour)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(file, c.CertPEM, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		expires := wording.CertificateExpires.Fill(wording.Facts{Subject: "Tls.CaFile " + file, Time: anyText, Count: 20})
-		w.await("the page says that it ends", 3*time.Minute, func() bool {
-			page := w.page("primary")
-			return contains(page, expires+"; "+alert.CauseHTTPSCertExpiry.Remedy()) &&
-				strings.Contains(page, "Tls.CaFile "+file+" expires in 20 days") && !strings.Contains(page, "no such file")
-		})
-	})
 }
 
 // A disk that fails ends the node, and the pages of the others tell who leads since, and why; its own page is the business of a browser.

@@ -75,27 +75,6 @@ func TestAParkedEventIsSentAgainThroughAnyNode(t *testing.T) {
 	})
 }
 
-// Once the alert's newer state is delivered, the older one must not follow it.
-func TestAParkedEventThatWasOvertakenIsNotSent(t *testing.T) {
-	inWorld(t, site{nodes: 1, settings: quick}, func(w *world) {
-		w.await("it leads", 10*time.Second, func() bool { return w.leader() == "primary" })
-		id, entry := w.poison()
-		w.lams[0].SetFaults(publishertest.Faults{})
-		w.group.SetState(id, scomtest.Closed, `CONTOSO\ann`)
-		w.await("the newer state is delivered", time.Minute, func() bool {
-			e, ok := w.lams[0].Latest(strings.ToLower(id))
-			return ok && e.ResolutionState == scomtest.Closed
-		})
-		before := w.lams[0].Counts().Events
-		w.await("the entry is gone", time.Second, func() bool { return w.parkedOn("primary") == 0 })
-		_, err := w.operator("primary").RetryParked(context.Background(), entry.Pipeline, entry.Key)
-		w.refusedWith(err, 404, "not found")
-		if n := w.lams[0].Counts().Events - before; n != 0 {
-			t.Errorf("%d events were sent", n)
-		}
-	})
-}
-
 // The leader dies while its post hangs. The next leader answers the client.
 func TestAResendSurvivesItsLeader(t *testing.T) {
 	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {

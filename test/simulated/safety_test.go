@@ -8,6 +8,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/test/rig"
 	"scomconnector/test/testmain"
@@ -107,6 +108,10 @@ func TestACutLinkDegradesTheStatusAndNoNodeCallsTheLeaderSafeToStop(t *testing.T
 					if s := w.status(id); s.Verdict.Level == v1.OK || *s.Member("primary").SafeToStop {
 						t.Errorf("%s says %q, and of the leader %+v", id, s.Verdict.Text, s.Member("primary"))
 					}
+				}
+				linkDown := explanation(alert.CauseLinkDown, wording.Facts{Node: "secondary"})
+				if link[0] == "secondary" && !contains(w.log.String(), "witness: "+linkDown) {
+					t.Error("the witness does not log that it cannot reach the Secondary")
 				}
 				w.restore(link[0], host(link[1]))
 				w.awaitLevel(v1.OK)

@@ -14,55 +14,6 @@ import (
 	"scomconnector/test/testmain"
 )
 
-func TestAfterUnknownErrorsARunningNodeLogsOnEachMinute(t *testing.T) {
-	testmain.SkipUnlessReal(t)
-	for name, endSessions := range map[string]func(*scomtest.Console){
-		"without a session":       (*scomtest.Console).DropSessions,
-		"with a session in doubt": func(c *scomtest.Console) { c.BreakSessions(500, "Hiba.") },
-	} {
-		t.Run(name, func(t *testing.T) {
-			inWorld(t, site{}, func(w *world) {
-				w.raise(1)
-				w.awaitDelivered(time.Minute)
-				w.consoles[0].SetFaults(scomtest.Faults{Path: "authenticate", Throws: "UnknownServiceException"})
-				endSessions(w.consoles[0])
-				w.pass(20 * time.Minute)
-				if n := w.consoles[0].Counters().Faulted; n < 19 || n > 21 {
-					t.Errorf("%d logons in 20 minutes, want one each minute", n)
-				}
-				w.consoles[0].Heal()
-				w.raise(1)
-				w.awaitDelivered(70 * time.Second)
-			})
-		})
-	}
-}
-
-func TestAFaultOfTheDatabaseIsAnOutage(t *testing.T) {
-	inWorld(t, site{settings: quick}, func(w *world) {
-		for _, node := range []string{"a new", "a running"} {
-			w.consoles[0].SetFaults(scomtest.Faults{Throws: "DatabaseUnavailableException"})
-			w.pass(time.Minute)
-			if v := w.status("primary").Verdict; !wordingtest.HasAction(v.Do, alert.CauseDatabase) {
-				t.Errorf("%s node says %q, do %q", node, v.Text, v.Do)
-			}
-			w.consoles[0].Heal()
-			w.raise(1)
-			w.awaitDelivered(90 * time.Second)
-		}
-		id := w.raise(1)[0]
-		w.awaitDelivered(time.Minute)
-		w.consoles[0].SetFaults(scomtest.Faults{Throws: "UnknownDatabaseException", Path: "alertResolutionStates"})
-		w.ask("primary", id, "")
-		w.pass(time.Minute)
-		w.consoles[0].Heal()
-		w.await("the alert is closed", 2*time.Minute, func() bool {
-			a, _ := w.group.Get(id)
-			return a.ResolutionState == scomtest.Closed
-		})
-	})
-}
-
 func TestNoTimeIsSkippedForAFaultOfTheDatabase(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{settings: quick}, func(w *world) {

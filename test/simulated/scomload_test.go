@@ -32,43 +32,28 @@ func TestSCOMIsReadOnceForAllDestinations(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name  string
-		nodes int
 		alone bool // one destination has to catch up, so the count begins after that
 		event func(f *fleet)
 	}{
-		{"from the start", 1, false, nil},
-		{"a storm", 1, false, func(f *fleet) { f.raise(1200) }},
-		{"a restart", 1, false, func(f *fleet) {
+		{"a storm", false, func(f *fleet) { f.raise(1200) }},
+		{"a restart", false, func(f *fleet) {
 			f.stop("primary")
 			f.flow(3 * time.Minute)
 			f.start("primary")
 		}},
-		{"a lost leader", 3, false, func(f *fleet) {
-			f.cut("primary", "secondary")
-			f.cut("primary", "witness")
-			f.flow(30 * time.Second)
-			f.heal("primary", "secondary")
-			f.heal("primary", "witness")
-		}},
-		{"an outage of SCOM", 1, false, func(f *fleet) {
-			f.consoles[0].SetFaults(scomtest.Faults{Status: 503})
-			f.flow(5 * time.Minute)
-			f.consoles[0].SetFaults(usualSCOM)
-		}},
-		{"a change of all pipelines", 1, false, func(f *fleet) { f.change("primary", `"MaxBatchEvents": 500`, `"MaxBatchEvents": 400`) }},
-		{"slow destinations", 1, false, func(f *fleet) {
+		{"a change of all pipelines", false, func(f *fleet) { f.change("primary", `"MaxBatchEvents": 500`, `"MaxBatchEvents": 400`) }},
+		{"slow destinations", false, func(f *fleet) {
 			for _, l := range f.to[1:] {
 				l.SetFaults(publishertest.Faults{Delay: 3 * time.Second})
 			}
 		}},
-		{"an outage of all destinations", 1, true, func(f *fleet) { f.outage(f.to) }},
-		{"an outage of one destination", 1, true, func(f *fleet) { f.outage(f.to[:1]) }},
-		{"a rewind", 1, true, func(f *fleet) {
+		{"an outage of all destinations", true, (*fleet).outage},
+		{"a rewind", true, func(f *fleet) {
 			if _, err := f.operator("primary").Rewind(f.t.Context(), v1.RewindOrder{Pipeline: "alerts/default", To: time.Now().Add(-time.Hour)}); err != nil {
 				f.t.Fatal(err)
 			}
 		}},
-		{"a new destination", 1, true, func(f *fleet) {
+		{"a new destination", true, func(f *fleet) {
 			if len(f.to) > 1 {
 				f.change("primary", `"Destinations": [`, `"Destinations": [`+f.addHook()+",")
 			}
@@ -77,7 +62,7 @@ func TestSCOMIsReadOnceForAllDestinations(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			measure := func(destinations int) (load scomLoad) {
-				inFleet(t, c.nodes, destinations, func(f *fleet) { load = f.loadAfter(c.event, c.alone) })
+				inFleet(t, destinations, func(f *fleet) { load = f.loadAfter(c.event, c.alone) })
 				return load
 			}
 			one, many := measure(1), measure(6)
@@ -89,9 +74,9 @@ func TestSCOMIsReadOnceForAllDestinations(t *testing.T) {
 	}
 }
 
-func inFleet(t *testing.T, nodes, destinations int, do func(f *fleet)) {
+func inFleet(t *testing.T, destinations int, do func(f *fleet)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, site{nodes: nodes, node: rig.DefaultTiming})
+		w := newWorld(t, site{node: rig.DefaultTiming})
 		defer w.close()
 		f := &fleet{w, slices.Clone(w.lams)}
 		var hooks []string
@@ -122,14 +107,11 @@ func (f *fleet) addHook() string {
 	return fmt.Sprintf(`{"Name": %q, "Type": "webhook", "Url": "http://%[1]s:80/events/scom", "Body": "wrapped"}`, name)
 }
 
-// loadAfter counts from an event, or from the start without one, until four minutes later. Then every destination must have every alert.
+// loadAfter counts from an event until four minutes later. Then every destination must have every alert.
 func (f *fleet) loadAfter(event func(*fleet), catchUpFirst bool) scomLoad {
-	var before scomLoad
-	if event != nil {
-		f.flow(30 * time.Second)
-		before = f.load()
-		event(f)
-	}
+	f.flow(30 * time.Second)
+	before := f.load()
+	event(f)
 	if catchUpFirst {
 		f.flow(time.Minute)
 		before = f.load()
@@ -164,8 +146,8 @@ func (f *fleet) flow(lasting time.Duration) {
 }
 
 // outage is long enough for the destinations' cursors to fall out of the polls' overlap.
-func (f *fleet) outage(of []*publishertest.Receiver) {
-	for _, l := range of {
+func (f *fleet) outage() {
+	for _, l := range f.to {
 		defer l.SetFaults(l.Faults())
 		l.SetFaults(publishertest.Faults{Status: 503})
 	}

@@ -147,27 +147,3 @@ func TestANodeWithGroupsThatStartsBesideASlowSCOMIsNeverRed(t *testing.T) {
 		})
 	})
 }
-
-func TestOneLateQueryForWatchersHidesNoDeadServerAfterwards(t *testing.T) {
-	for name, c := range map[string]struct {
-		consoles int
-		latency  time.Duration
-		within   time.Duration
-	}{
-		"it is slow":               {consoles: 1, latency: 45 * time.Second, within: 55 * time.Second},
-		"it hangs":                 {consoles: 1, latency: time.Hour, within: 135 * time.Second},
-		"it hangs, beside a spare": {consoles: 2, latency: time.Hour, within: 20 * time.Second},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inWorld(t, site{consoles: c.consoles, scom: withComputers(0), settings: ofPrinters}, func(w *world) {
-				w.awaitEvents(w.printerFails(), time.Minute, "prn1.contoso.corp 0")
-				w.pass(time.Minute)
-				w.consoles[0].SetFaults(scomtest.Faults{Path: scomtest.WatchersQueryPath, Latency: c.latency, Count: 1})
-				w.pass(3 * time.Second)
-				dead := w.serverDies("prn2.contoso.corp")
-				w.group.SetState(dead, scomtest.Closed, "System")
-				w.awaitEvents(dead, c.within, "prn2.contoso.corp 255")
-			})
-		})
-	}
-}

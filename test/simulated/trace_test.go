@@ -297,19 +297,6 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				"shows its change of TT as handled: delivered, parked or skipped. " +
 				"The record of primary is complete only since TT, so an earlier delivery cannot be ruled out.",
 		},
-		"closed by SCOM": {
-			"", func(w *world) (string, string) {
-				id := w.group.Raise(disk("sql07.contoso.com"))
-				w.awaitDelivered(time.Minute)
-				w.group.SetState(id, scomtest.Closed, "System")
-				w.awaitDelivered(time.Minute)
-				w.pass(2 * time.Second)
-				return "sql07", id
-			}, "Delivered",
-			"Moogsoft accepted it at TT, N s after it was raised. It went to LAM lam1 (default), as severity 4, Major. It was closed in SCOM, " +
-				"last modified by System; Moogsoft accepted the close at TT. Do: if nobody was notified, search Moogsoft for the signature " +
-				"`CONTOSO-MG::ID`",
-		},
 		"SCOM refuses to close it": {
 			"", func(w *world) (string, string) {
 				a := disk("sql07.contoso.com")

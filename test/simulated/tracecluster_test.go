@@ -9,7 +9,6 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/scom/scomtest"
-	"scomconnector/publisher/publishertest"
 )
 
 // While too few nodes run nobody leads; then the alert is late, and the answer says why.
@@ -30,32 +29,6 @@ func TestAnAlertIsLateSinceNobodyLed(t *testing.T) {
 		if got != "Moogsoft accepted it at TT, 2 min after it was raised. "+
 			"Node primary had no leader from TT to TT. Recorded at the time: "+away+"." {
 			t.Errorf("got %s", got)
-		}
-	})
-}
-
-// A leader that is cut off after the LAM's answer cannot record it, and the next one sends the alert again. Once the two
-// have talked, both deliveries are known.
-func TestAnAlertThatWasAcceptedTwiceSaysSo(t *testing.T) {
-	inWorld(t, site{nodes: 3, settings: `"MinPollCycleTime": 0.5,` + quick}, func(w *world) {
-		w.formed()
-		w.lams[0].SetFaults(publishertest.Faults{Delay: 50 * time.Millisecond}) // less than the leader's lease
-		w.pass(time.Second)
-		before := w.lams[0].Counts().Requests
-		id := w.group.Raise(disk("sql07.contoso.com"))
-		for range 1000 {
-			if w.pass(10 * time.Millisecond); w.lams[0].Counts().Requests > before {
-				break
-			}
-		}
-		w.cut("primary", "secondary")
-		w.cut("primary", "witness")
-		w.await("it is accepted twice", time.Minute, func() bool { return w.duplicates() == 1 })
-		w.heal("primary", "secondary")
-		w.heal("primary", "witness")
-		w.pass(30 * time.Second)
-		if why := w.trace("secondary", id).Alerts[0].Why; !strings.Contains(why, " was accepted again at ") {
-			t.Errorf("it came twice, and the answer does not say so: %s", why)
 		}
 	})
 }

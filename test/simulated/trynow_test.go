@@ -34,6 +34,7 @@ func TestWhatIsAwayIsTriedByHandThroughAnyNode(t *testing.T) {
 				w.formed()
 				w.raise(1)
 				w.awaitDelivered(time.Minute)
+				logged := len(w.log.String())
 				c.harm(w)
 				w.raise(2)
 				w.await("every node says when it is tried again", 3*time.Minute, func() bool {
@@ -58,6 +59,9 @@ func TestWhatIsAwayIsTriedByHandThroughAnyNode(t *testing.T) {
 				tried, err = w.operator("secondary").Try(context.Background(), v1.TryOrder{What: c.what})
 				if err != nil || !tried.Works || !strings.HasPrefix(tried.Text, c.works) {
 					t.Errorf("once it is back: got %+v, %v; want %s", tried, err, c.works)
+				}
+				if log := w.log.String()[logged:]; contains(log, "secondary: "+notDelivering) {
+					t.Errorf("a follower logs the outage, which only the leader should:\n%s", log)
 				}
 				w.awaitDelivered(15 * time.Second)
 				if took := time.Since(began); took > 15*time.Second {

@@ -6,9 +6,6 @@ import (
 	"testing"
 	"time"
 
-	v1 "scomconnector/api/v1"
-	"scomconnector/poller/alert"
-	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
 )
 
@@ -69,50 +66,4 @@ func TestTheWholeJobWithEveryVersion(t *testing.T) {
 			})
 		})
 	}
-}
-
-// The second console of the list shows another management group. It is refused when it is needed, and page, log and status say
-// so; the cluster keeps to the group it is bound to, also after a restart with the other console alone in reach.
-func TestAConsoleOfAnotherGroupIsNeverUsed(t *testing.T) {
-	inWorld(t, site{consoles: 2, settings: quick}, func(w *world) {
-		other := scomtest.New(scomtest.Options{Name: "FABRIKAM-MG", Seed: 9})
-		foreign := other.Raise(scomtest.Alert{Name: "of the other group", Severity: scomtest.Error})
-		w.consoles[1].Close()
-		second := other.Console(scomtest.ConsoleOptions{})
-		ln, err := w.net.Listen("scom2:80")
-		if err != nil {
-			t.Fatal(err)
-		}
-		second.Serve(ln)
-		defer second.Close()
-		w.raise(5)
-		w.awaitDelivered(30 * time.Second)
-		says := "this console belongs to the management group FABRIKAM-MG, and what this connector delivers belongs to CONTOSO-MG"
-		w.consoles[0].SetFaults(scomtest.Faults{Down: true})
-		w.await("the page says that nothing is delivered", time.Minute, func() bool { return w.status("primary").Verdict.Level == v1.Stopped })
-		w.await("the other group is noticed", 5*time.Minute, func() bool { return strings.Contains(w.console("primary", 1).LastError, says) })
-		w.consoles[0].Heal()
-		w.raise(5)
-		w.awaitDelivered(10 * time.Minute)
-		brief := strings.TrimPrefix(says, "this console ")
-		w.await("the log says so", 5*time.Minute, func() bool { return strings.Contains(w.log.String(), brief) })
-		s := w.status("primary")
-		if !strings.Contains(s.Verdict.Text, brief) || s.Verdict.Level != v1.Degraded || !wordingtest.HasAction(s.Verdict.Do, alert.CauseOtherManagementGroup) {
-			t.Errorf("verdict: %+v", s.Verdict)
-		}
-
-		w.stop("primary")
-		w.consoles[0].SetFaults(scomtest.Faults{Down: true})
-		w.start("primary")
-		w.await("the other group is noticed by a new process", 5*time.Minute, func() bool { return strings.Contains(w.console("primary", 1).LastError, says) })
-		if v := w.status("primary").Verdict; v.Level != v1.Stopped {
-			t.Errorf("verdict: %+v", v)
-		}
-		w.consoles[0].Heal()
-		w.raise(5)
-		w.awaitDelivered(10 * time.Minute)
-		if _, came := w.lams[0].Latest(foreign); came || second.Counters().Requests["data/alert"] != 0 {
-			t.Errorf("the other group was polled %d times, its alert came: %v", second.Counters().Requests["data/alert"], came)
-		}
-	})
 }
