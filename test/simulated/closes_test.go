@@ -137,7 +137,7 @@ func (w *world) sentAs(id string, state int) (n int) {
 
 // A close request is taken by every node in every spelling of the alert and the address, is done in SCOM once, and is not sent
 // back to where it comes from, not by the next leader either.
-func TestCloseThroughAnyNode(t *testing.T) {
+func TestCloseThroughAnyNode_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, node: fewHeartbeats(), settings: quick + `"ReconcileMinutes": 5,`}, func(w *world) {
 		w.formed()

@@ -125,6 +125,7 @@ func TestNodeDiesWhileItForwards(t *testing.T) {
 // Leadership is handed over, and handed back, in the middle of 500 closes, and SCOM is slow: no moobot is turned away, nothing is
 // done twice.
 func TestHandoverInTheMiddleOfCloses(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, settings: quick + `"Failback": "manual",`}, func(w *world) {
 		w.formed()
 		ids := w.raise(500)
@@ -157,7 +158,7 @@ func TestHandoverInTheMiddleOfCloses(t *testing.T) {
 
 // SCOM is down for an hour, and 5,000 closes are asked for: all are taken, everybody sees that they wait and why, they outlive a
 // restart of all nodes, and all are done within ten seconds once SCOM answers.
-func TestFiveThousandClosesWaitForSCOM(t *testing.T) {
+func TestFiveThousandClosesWaitForSCOM_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	n := rig.ScaledSize(5000)
 	inWorld(t, site{nodes: 3, node: fewHeartbeats(), settings: quick}, func(w *world) {

@@ -108,7 +108,8 @@ func TestRestartOfAllNodes(t *testing.T) {
 }
 
 // Nodes that are stopped together, or shortly after one another, do not wait for each other to take over.
-func TestNodesThatStopTogetherStopSoon(t *testing.T) {
+func TestNodesThatStopTogetherStopSoon_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for _, apart := range []time.Duration{0, time.Millisecond, 5 * time.Millisecond, 20 * time.Millisecond, 100 * time.Millisecond} {
 		t.Run(apart.String(), func(t *testing.T) {
@@ -183,7 +184,7 @@ func (w *world) leads(id string) bool {
 
 // An alert is at the LAM within 0.6 s of its own time at the median in a flow, and within 1 s alone after an
 // hour of silence. SCOM reads no more rows for that than if all open alerts of a small site, 500, were asked for every 45 s.
-func TestLatencyOfAFlowAndAfterSilence(t *testing.T) {
+func TestLatencyOfAFlowAndAfterSilence_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 1}, func(w *world) {
 		w.pass(time.Minute)

@@ -26,7 +26,7 @@ func (w *world) awaitLeader(id string, limit time.Duration) {
 	w.await(id+" leads", limit, func() bool { return w.leader() == id })
 }
 
-func TestFailbackWaitsWhileDeliveryIsBehind(t *testing.T) {
+func TestFailbackWaitsWhileDeliveryIsBehind_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, newPair(), func(w *world) {
 		w.formed()
@@ -50,7 +50,7 @@ func TestFailbackWaitsWhileDeliveryIsBehind(t *testing.T) {
 	})
 }
 
-func TestFailbackDoesNotWaitForTheEndOfAnOutage(t *testing.T) {
+func TestFailbackDoesNotWaitForTheEndOfAnOutage_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for name, begin := range map[string]func(*world){
@@ -71,7 +71,7 @@ func TestFailbackDoesNotWaitForTheEndOfAnOutage(t *testing.T) {
 	}
 }
 
-func TestALateDeliveryDoesNotRestartALongFailbackDelay(t *testing.T) {
+func TestALateDeliveryDoesNotRestartALongFailbackDelay_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	s := newPair()
 	s.settings = `"FailbackDelay": 600,`

@@ -41,7 +41,8 @@ func (w *world) checkWell(parked int) {
 
 // A SCOM that takes connections and answers nothing is told on the page once a poll has timed out, by the
 // leader after that, too, and since when it hangs.
-func TestTheVerdictTellsOfASCOMThatHangs(t *testing.T) {
+func TestTheVerdictTellsOfASCOMThatHangs_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
 		w.raise(3)
 		w.awaitDelivered(30 * time.Second)
@@ -134,7 +135,7 @@ func lateCommitsArrive(t *testing.T, windows bool) {
 }
 
 // 15,000 rows in one answer: duplicates among them, in no order.
-func TestStormOf15000(t *testing.T) {
+func TestStormOf15000_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inBothModes(t, stormOf15000)
 }

@@ -21,10 +21,11 @@ import (
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/browser"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 var screenshots = flag.String("screenshots", "",
-	"TestTheFirstScreen writes a picture of every page in every state into this folder")
+	"TestTheFirstScreen_Slow writes a picture of every page in every state into this folder")
 
 const maintenanceLink = "/maintenance?node=primary&action=enter"
 
@@ -154,7 +155,8 @@ func playScenes(w *world, history time.Duration) (scenes []scene) {
 }
 
 // Whole nodes make the pages in simulated time, and a real browser shows them on a laptop and on a phone.
-func TestTheFirstScreen(t *testing.T) {
+func TestTheFirstScreen_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	browser.Require(t)
 	var scenes []scene

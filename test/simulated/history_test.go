@@ -26,7 +26,7 @@ func (w *world) past(node string) v1.History {
 }
 
 // A night with an outage and a lost leader: every node has it, without the disk of the leader that was lost.
-func TestEveryNodeKnowsHowTheNightWent(t *testing.T) {
+func TestEveryNodeKnowsHowTheNightWent_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, node: fewHeartbeats(), settings: noLow}, func(w *world) {
 		w.formed()
@@ -88,7 +88,7 @@ func TestEveryNodeKnowsHowTheNightWent(t *testing.T) {
 }
 
 // What is filtered out for days is one count, and the last hour adds up.
-func TestTheLastHourAddsUp(t *testing.T) {
+func TestTheLastHourAddsUp_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{settings: `"SendRepeatCounts": false,` + noLow}, func(w *world) {
 		w.await("it leads", 10*time.Second, func() bool { return w.leader() == "primary" })

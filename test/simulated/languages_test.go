@@ -9,7 +9,7 @@ import (
 	"scomconnector/test/testmain"
 )
 
-func TestACloseIsCarriedOutOrParkedWhateverTheFormOfTheRefusal(t *testing.T) {
+func TestACloseIsCarriedOutOrParkedWhateverTheFormOfTheRefusal_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	const unknown = "11111111-2222-3333-4444-555555555555"
 	for _, language := range []string{"", "de", "ja"} {
@@ -45,7 +45,7 @@ func TestACloseIsCarriedOutOrParkedWhateverTheFormOfTheRefusal(t *testing.T) {
 	}
 }
 
-func TestOnlyAnErrorThatNamesNoOutageParksTheOnlyClose(t *testing.T) {
+func TestOnlyAnErrorThatNamesNoOutageParksTheOnlyClose_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for name, c := range map[string]struct {
 		fault  scomtest.Faults

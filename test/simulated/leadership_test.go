@@ -82,7 +82,7 @@ func (w *world) seenBy(via, node string) v1.Member {
 // node stays out until it has been stopped and started, and then the Primary leads again by itself.
 //
 // In a pair with claims the node that comes back finds a higher epoch, and starts from nothing.
-func TestMaintenanceUnderFlow(t *testing.T) {
+func TestMaintenanceUnderFlow_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	inShapes(t, site{settings: quick}, maintenanceUnderFlow)
@@ -172,7 +172,7 @@ func TestTransferUnderFlow(t *testing.T) {
 
 // A leader that has not reached SCOM, or no LAM, for a minute hands over to a node that does; once it could work again for
 // long enough the Primary takes over again.
-func TestLeaderThatCannotWorkHandsOver(t *testing.T) {
+func TestLeaderThatCannotWorkHandsOver_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for what, link := range map[string]string{"SCOM": "scom1", "a LAM": "lam1"} {
@@ -207,7 +207,7 @@ func TestLeaderThatCannotWorkHandsOver(t *testing.T) {
 }
 
 // If nobody reaches SCOM the leader keeps its term: another one could do no better.
-func TestNobodyHandsOverWhenNobodyCanWork(t *testing.T) {
+func TestNobodyHandsOverWhenNobodyCanWork_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
 		w.formed()
@@ -223,7 +223,7 @@ func TestNobodyHandsOverWhenNobodyCanWork(t *testing.T) {
 }
 
 // A console that refuses the account, or fails for everybody, is no lack of work: two nodes would lock the account.
-func TestRefusedLogOnIsNoReasonToHandOver(t *testing.T) {
+func TestRefusedLogOnIsNoReasonToHandOver_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, settings: quick, password: "plain:wrong"}, func(w *world) {
 		w.await("the Primary leads", 10*time.Second, func() bool { return w.leader() == "primary" })

@@ -67,6 +67,7 @@ func (w *world) pausesLogons(name string, try v1.TryOrder, rejections func() int
 }
 
 func TestARejectedPasswordIsPausedUntilItIsReplaced(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	r := recipe{"Name": "servicenow", "Type": "servicenow", "Username": "svc", "Password": "file:servicenow-password"}
 	withRecipe(t, r, site{}, func(v *vendorSite) {
 		rig.WriteSecret(v.t, filepath.Join(v.home, "primary"), "servicenow-password", "outdated-password")
@@ -100,7 +101,7 @@ func TestADestinationsRejectionsAreCountedOverRestarts(t *testing.T) {
 	})
 }
 
-func TestARejectedProxyPasswordIsPaused(t *testing.T) {
+func TestARejectedProxyPasswordIsPaused_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for _, name := range []string{"pagerduty", "events", "azure"} { // the last two ask for a token first
 		t.Run(name, func(t *testing.T) {
@@ -115,7 +116,7 @@ func TestARejectedProxyPasswordIsPaused(t *testing.T) {
 	}
 }
 
-func TestAForgottenProxyPasswordDoesNotLockTheAccount(t *testing.T) {
+func TestAForgottenProxyPasswordDoesNotLockTheAccount_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	r := printedRecipe(t, "pagerduty")
 	r["ProxyUrl"], r["HoldSeconds"] = "plain:http://svc:outdated@proxy:8080", 0
@@ -203,7 +204,8 @@ func TestANewProxyAddressIsTestedAndChecked(t *testing.T) {
 	})
 }
 
-func TestDestinationsShareThePauseOfTheirProxy(t *testing.T) {
+func TestDestinationsShareThePauseOfTheirProxy_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	r := recipe{"Name": "hook", "Type": "webhook"}
 	withRecipe(t, r, site{}, func(v *vendorSite) {
 		proxy, list := v.serveProxy(&publishertest.Proxy{User: "svc", Password: "locked"}), `"Destinations": [`
@@ -229,7 +231,7 @@ func TestDestinationsShareThePauseOfTheirProxy(t *testing.T) {
 	})
 }
 
-func TestOneAlertThatIsDeniedDoesNotHoldUpTheOthers(t *testing.T) {
+func TestOneAlertThatIsDeniedDoesNotHoldUpTheOthers_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for _, r := range []recipe{{"Name": "servicenow", "Type": "servicenow"}, printedRecipe(t, "tickets"), {"Name": "hook", "Type": "webhook"}} {
 		for _, c := range []struct {

@@ -94,7 +94,7 @@ func (l *lockWatch) upheaval(i int) {
 
 // A changed password costs four failed logons for all nodes together, and then one every 35 minutes, whatever is restarted, handed
 // over or probed. Moogsoft gets one alarm, and a password that was corrected is used at once.
-func TestTheClusterNeverLocksTheAccount(t *testing.T) {
+func TestTheClusterNeverLocksTheAccount_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inBothModes(t, neverLocksTheAccount)
 }
@@ -209,7 +209,8 @@ func TestNoVerdictOnTheLogOn(t *testing.T) {
 }
 
 // Settings that name another secret end the pause at once; the old ones, put back, are still left alone.
-func TestChangedSettingsEndThePause(t *testing.T) {
+func TestChangedSettingsEndThePause_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	wrong, right := passwordFiles(t, "wrong", scomtest.DefaultAccount.Password)
 	inWorld(t, site{nodes: 2, password: "file:" + wrong, settings: quick}, func(w *world) {
 		bad := func() int { return w.group.BadLogons(scomtest.DefaultAccount.User) }
@@ -235,7 +236,7 @@ func TestChangedSettingsEndThePause(t *testing.T) {
 	})
 }
 
-func TestAFormerLeaderForgetsFaultsThatHaveEnded(t *testing.T) {
+func TestAFormerLeaderForgetsFaultsThatHaveEnded_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for alarms, begin := range map[string]func(*world){"[5 0]": refuseLogOn, "[]": lamSet(publishertest.Faults{Status: 503})} {
 		t.Run("alarms "+alarms, func(t *testing.T) {
@@ -298,7 +299,7 @@ func TestLogOnsWithoutAResultAreAnOutage(t *testing.T) {
 }
 
 // IIS refuses the right password while a domain controller restarts.
-func TestOnlyARefusalByIISThatLastsIsAnAlarm(t *testing.T) {
+func TestOnlyARefusalByIISThatLastsIsAnAlarm_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for name, c := range map[string]struct {
 		then scomtest.Faults

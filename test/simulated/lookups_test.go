@@ -112,7 +112,7 @@ func TestOlderAlertsWaitForTheirLookUpsAcrossAFailover(t *testing.T) {
 	})
 }
 
-func TestANewLeaderTakesOnlyUndecidedAlertsForNew(t *testing.T) {
+func TestANewLeaderTakesOnlyUndecidedAlertsForNew_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for _, age := range []time.Duration{3 * time.Second, 20 * time.Second, 200 * time.Second} {
 		t.Run(age.String(), func(t *testing.T) {
@@ -152,7 +152,7 @@ func (w *world) verdictAfter(d time.Duration, level v1.Level, text string) {
 	}
 }
 
-func TestTheStatusIsDegradedUntilLookUpsWorkAgain(t *testing.T) {
+func TestTheStatusIsDegradedUntilLookUpsWorkAgain_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for name, settings := range map[string]string{"Filter": byPack, "Mapping": withHelp + quick} {
 		t.Run(name, func(t *testing.T) {
@@ -196,7 +196,7 @@ func TestAMissingArticleDoesNotSendOtherTeamsAlerts(t *testing.T) {
 	})
 }
 
-func TestAChatGetsTheArticleAsTextAndNoClosesOfOtherTeams(t *testing.T) {
+func TestAChatGetsTheArticleAsTextAndNoClosesOfOtherTeams_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	atEach(t, []string{"slack", "teams"}, site{settings: `"Filter": "managementPack == 'SQL'",` + withHelp}, func(v *vendorSite, _ string) {
 		ours, other := v.raiseBoth()
@@ -278,7 +278,7 @@ func TestADeletedAlertStopsWaitingForItsLookUp(t *testing.T) {
 	})
 }
 
-func TestAChangeOfAnOlderAlertPassesTheLookUpsAfterARestart(t *testing.T) {
+func TestAChangeOfAnOlderAlertPassesTheLookUpsAfterARestart_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	// With the first Filter, the alert needs no look-up before its rise. With the second, it is already in the long call.
 	for name, filter := range map[string]string{"errors": "severity == 'Error'", "all": "(severity == 'Error' or rule == 'x')"} {

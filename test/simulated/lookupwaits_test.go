@@ -27,7 +27,7 @@ func (w *world) raiseOfNewMonitors(pack string, n int) (ids []string) {
 	return ids
 }
 
-func TestAlertsThatQueueBehindSlowLookUpsReachOnlyTheirTeam(t *testing.T) {
+func TestAlertsThatQueueBehindSlowLookUpsReachOnlyTheirTeam_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	// The alerts of 200 monitors are more than SCOM is asked for at once.
 	for latency, monitors := range map[time.Duration]int{time.Second: 45, 2 * time.Second: 200, 3 * time.Second: 45} {

@@ -23,7 +23,7 @@ func (w *world) quietFor(d time.Duration) {
 	w.pass(2 * time.Minute)
 }
 
-func TestANewLeaderDeliversSoonBesideASlowSCOM(t *testing.T) {
+func TestANewLeaderDeliversSoonBesideASlowSCOM_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for name, c := range map[string]struct {
 		settings string
@@ -95,7 +95,7 @@ func (w *world) switchOff(id string) {
 }
 
 // The nodes were down for a day, in which alerts came and went. No reconcile would find those.
-func TestANewLeaderLosesNothingOfADaysBacklog(t *testing.T) {
+func TestANewLeaderLosesNothingOfADaysBacklog_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	berlin := time.FixedZone("Berlin", 3600)
 	newYork := time.FixedZone("New York", -5*3600)

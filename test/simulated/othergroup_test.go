@@ -53,7 +53,7 @@ func (w *world) confirm() {
 	}
 }
 
-func TestAConsoleOfAnotherGroupIsRecognisedByItsAlerts(t *testing.T) {
+func TestAConsoleOfAnotherGroupIsRecognisedByItsAlerts_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for _, c := range []struct {
 		name          string
@@ -200,7 +200,7 @@ func TestAfterARestartWithoutTheDeliveredAlertsAndWithOneConsoleDead(t *testing.
 	}
 }
 
-func TestAnAdmittedAddressThatLeadsToAnotherGroupIsNotUsed(t *testing.T) {
+func TestAnAdmittedAddressThatLeadsToAnotherGroupIsNotUsed_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for name, c := range map[string]struct {
 		ours, other scomtest.Options
@@ -232,7 +232,7 @@ func TestAnAdmittedAddressThatLeadsToAnotherGroupIsNotUsed(t *testing.T) {
 	}
 }
 
-func TestAStandbyIsComparedOnceAndLocksNoAccount(t *testing.T) {
+func TestAStandbyIsComparedOnceAndLocksNoAccount_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	t.Run("same group", func(t *testing.T) {
 		inWorld(t, site{consoles: 2, scom: scom2019, settings: quick}, func(w *world) {

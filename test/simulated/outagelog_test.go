@@ -111,7 +111,7 @@ var (
 
 // Who opens the log after half an hour of outage reads when it began, why, what to do, when it was
 // over and what it cost: a line for each change, and none for each try.
-func TestGoldenOutageLogs(t *testing.T) {
+func TestGoldenOutageLogs_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for name, o := range outages {

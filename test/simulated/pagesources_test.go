@@ -154,7 +154,7 @@ var spared = map[string]string{"every LAM refuses the token": "Degraded"}
 
 // Each source is broken in whole daemons, and the page changes: the leader's and, where the two can still speak, that of the other
 // node, in the same words. After the fault is fixed the page no longer mentions it.
-func TestThePageTellsOfEverySource(t *testing.T) {
+func TestThePageTellsOfEverySource_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for name, s := range sources {

@@ -105,7 +105,7 @@ func (w *world) checkMorning(incidents map[string][]int) {
 }
 
 // Each way of starting meets each order of stopping, and each order of returning. The full size has more of their combinations.
-func TestAPatchNightOfThreeMinutesRaisesNoAlarm(t *testing.T) {
+func TestAPatchNightOfThreeMinutesRaisesNoAlarm_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	orders := permutations(patched)
 	for n, starting := range slices.Sorted(maps.Keys(startingSCOM)) {
@@ -137,7 +137,7 @@ func (w *world) playPatchNight(stops, returns []string, starting scomtest.Faults
 	w.checkMorning(nil)
 }
 
-func TestAFaultThatOutlastsThePatchNightIsOneIncident(t *testing.T) {
+func TestAFaultThatOutlastsThePatchNightIsOneIncident_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	type night struct {
 		begin func(w *world)

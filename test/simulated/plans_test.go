@@ -10,6 +10,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/test/testmain"
 )
 
 // callAPI sends a request as an operator on the node's machine, and returns the response.
@@ -32,6 +33,7 @@ func (w *world) callAPI(node, method, path, body string) (code int, text string)
 }
 
 func TestThePageThePlanAndTheAPIAcceptTheSameOrders(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
 		w.formed()
 		id := w.group.Raise(diskFull)
@@ -119,7 +121,8 @@ func (w *world) plannedRefusal(node, order string) *v1.Error {
 	return plan.Refusal
 }
 
-func TestThePlanOfATransferNeedsForceIfTheOrderDoes(t *testing.T) {
+func TestThePlanOfATransferNeedsForceIfTheOrderDoes_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
 		w.formed()
 		w.sever("secondary", "scom1")

@@ -55,7 +55,7 @@ func TestAWrongTokenShowsOnEveryNodeUntilARequestIsAccepted(t *testing.T) {
 	})
 }
 
-func TestOnlyARefusalForAnOpenAlertDegradesTheStatus(t *testing.T) {
+func TestOnlyARefusalForAnOpenAlertDegradesTheStatus_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, withCallbackToken(t, 1), func(w *world) {
 		w.formed()
@@ -96,7 +96,7 @@ func TestOnlyARefusalForAnOpenAlertDegradesTheStatus(t *testing.T) {
 	})
 }
 
-func TestARefusedCloseShowsUntilItsOwnAlertIsDealtWith(t *testing.T) {
+func TestARefusedCloseShowsUntilItsOwnAlertIsDealtWith_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, withCallbackToken(t, 3), func(w *world) {
 		w.formed()
@@ -123,7 +123,7 @@ func TestARefusedCloseShowsUntilItsOwnAlertIsDealtWith(t *testing.T) {
 	})
 }
 
-func TestARefusedCloseOutlastsTheRestartOfAllNodes(t *testing.T) {
+func TestARefusedCloseOutlastsTheRestartOfAllNodes_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for _, nodes := range []int{1, 3} {

@@ -38,7 +38,7 @@ func afterLoss(t *testing.T, s site, f func(v *vendorSite, ids []string)) {
 	})
 }
 
-func TestSkippedAlertsAfterARestoreAreAFindingUntilTheyAreAccepted(t *testing.T) {
+func TestSkippedAlertsAfterARestoreAreAFindingUntilTheyAreAccepted_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	afterLoss(t, site{nodes: 3, node: fewHeartbeats()}, func(v *vendorSite, _ []string) {
 		if _, err := v.maintain("primary", "primary", "enter", true); err != nil {
@@ -99,7 +99,7 @@ func TestAPagerThatIsAddedAfterARestoreSkipsWithoutAFinding(t *testing.T) {
 	})
 }
 
-func TestABackupInAClusterThatHasItsStateIsNoFinding(t *testing.T) {
+func TestABackupInAClusterThatHasItsStateIsNoFinding_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withRecipe(t, printedRecipe(t, "pagerduty"), site{nodes: 3, node: fewHeartbeats()}, func(v *vendorSite) {
 		v.formed()
@@ -113,7 +113,7 @@ func TestABackupInAClusterThatHasItsStateIsNoFinding(t *testing.T) {
 	})
 }
 
-func TestVanishedAlertsAreAFindingUntilTheyAreClosed(t *testing.T) {
+func TestVanishedAlertsAreAFindingUntilTheyAreClosed_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withRecipe(t, printedRecipe(t, "pagerduty"), site{nodes: 3, node: fewHeartbeats(), settings: `"ReconcileMinutes": 5,`}, func(v *vendorSite) {
 		ids := v.raise(6)
@@ -147,7 +147,7 @@ func TestVanishedAlertsAreAFindingUntilTheyAreClosed(t *testing.T) {
 	})
 }
 
-func TestTheStatusAsksAgainIfTheClosesOfVanishedAlertsAreInterrupted(t *testing.T) {
+func TestTheStatusAsksAgainIfTheClosesOfVanishedAlertsAreInterrupted_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for name, interrupt := range map[string]func(v *vendorSite){
 		"failover": func(v *vendorSite) { v.crashAndStart(v.leader()) },

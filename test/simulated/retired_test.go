@@ -107,7 +107,7 @@ func TestARetiredMachineClearsItsNoLeaderAlarm(t *testing.T) {
 	}, "noleader")
 }
 
-func TestARetiredMachineClearsTheAlarmThatItRaisedAlone(t *testing.T) {
+func TestARetiredMachineClearsTheAlarmThatItRaisedAlone_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	retirePrimary(t, 2, func(w *world) {
 		w.linkPrimary(w.cut)
@@ -117,7 +117,7 @@ func TestARetiredMachineClearsTheAlarmThatItRaisedAlone(t *testing.T) {
 	}, "scom-outage")
 }
 
-func TestARetiredMachineLeavesTheClustersAlarmOpen(t *testing.T) {
+func TestARetiredMachineLeavesTheClustersAlarmOpen_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	retirePrimary(t, 2, func(w *world) {
 		w.consoles[0].SetFaults(scomtest.Faults{Down: true})

@@ -11,6 +11,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // snapshotOnDisk stops the node and copies its data folder. revert stops it again, and puts the copy back.
@@ -50,7 +51,8 @@ func (w *world) wantDegradedBy(id string, cause alert.Cause) {
 	}
 }
 
-func TestASurvivorFromBeforeTheRemovalTakesOverFromTheRetiredMachine(t *testing.T) {
+func TestASurvivorFromBeforeTheRemovalTakesOverFromTheRetiredMachine_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, site{nodes: 2, node: rig.DefaultTiming, settings: quick})
@@ -69,7 +71,8 @@ func TestASurvivorFromBeforeTheRemovalTakesOverFromTheRetiredMachine(t *testing.
 	})
 }
 
-func TestASnapshotFromBeforeAMoveDegradesBothNodes(t *testing.T) {
+func TestASnapshotFromBeforeAMoveDegradesBothNodes_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, site{nodes: 2, node: rig.DefaultTiming, settings: quick})

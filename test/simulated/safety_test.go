@@ -15,7 +15,7 @@ import (
 )
 
 // The status, maintenance and the outcome of really stopping the node all agree.
-func TestANodeIsCalledSafeToStopExactlyIfDeliveryGoesOn(t *testing.T) {
+func TestANodeIsCalledSafeToStopExactlyIfDeliveryGoesOn_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for name, c := range map[string]struct {
 		nodes int
@@ -73,7 +73,7 @@ func TestMaintenanceNoticesAWitnessThatHasJustStopped(t *testing.T) {
 	})
 }
 
-func TestOnlyAStandbysOwnLackDegradesTheStatus(t *testing.T) {
+func TestOnlyAStandbysOwnLackDegradesTheStatus_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, node: rig.DefaultTiming}, func(w *world) {
 		w.formed()

@@ -14,7 +14,7 @@ import (
 	"scomconnector/test/testmain"
 )
 
-func TestNoTimeIsSkippedForAFaultOfTheDatabase(t *testing.T) {
+func TestNoTimeIsSkippedForAFaultOfTheDatabase_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{settings: quick}, func(w *world) {
 		w.raise(1)
@@ -34,7 +34,7 @@ func TestNoTimeIsSkippedForAFaultOfTheDatabase(t *testing.T) {
 	})
 }
 
-func TestAFailingReconcileStaysAmberUntilOneSucceeds(t *testing.T) {
+func TestAFailingReconcileStaysAmberUntilOneSucceeds_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{settings: `"ReconcileMinutes": 10,` + hook}, func(w *world) {
 		defer w.openHook().Close()
@@ -68,7 +68,8 @@ func TestAFailingReconcileStaysAmberUntilOneSucceeds(t *testing.T) {
 
 // The next regular pass is a day away. So the one at the start must be repeated until it has read
 // all open alerts, or its warnings would stay that long.
-func TestAnIncompleteFirstPassIsRepeatedAlthoughReconcilesAreRare(t *testing.T) {
+func TestAnIncompleteFirstPassIsRepeatedAlthoughReconcilesAreRare_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	byHost := strings.Replace(hook, `"Type"`, `"Computers": ["*.corp"], "FirstStart": "open", "Type"`, 1)
 	inWorld(t, site{settings: `"ReconcileMinutes": 1440,` + byHost}, func(w *world) {
 		defer w.openHook().Close()

@@ -27,7 +27,7 @@ var usualSCOM = scomtest.Faults{Latency: 30 * time.Millisecond}
 type scomLoad struct{ requests, rows int }
 
 // SCOM works about as much for six destinations as for one. Only a destination that is behind may read for itself, until it has caught up.
-func TestSCOMIsReadOnceForAllDestinations(t *testing.T) {
+func TestSCOMIsReadOnceForAllDestinations_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for _, c := range []struct {

@@ -18,7 +18,7 @@ import (
 )
 
 // The servers are a console in use, a standby, two quiet destinations, of which one is behind a proxy, and a token server.
-func TestAServersCertificateIsAnAlarmUntilItIsRenewed(t *testing.T) {
+func TestAServersCertificateIsAnAlarmUntilItIsRenewed_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"scomconnector/test/testmain"
 )
 
-func TestASlowSCOMKeepsAlertsAndClosesMoving(t *testing.T) {
+func TestASlowSCOMKeepsAlertsAndClosesMoving_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for _, latency := range []time.Duration{12 * time.Second, 45 * time.Second} {
 		for _, c := range []struct{ consoles, slow int }{{consoles: 1, slow: 1}, {consoles: 2, slow: 1}, {consoles: 2, slow: 2}} {
@@ -108,7 +108,7 @@ func TestASlowLogonDoesNotLengthenThePauseAfterIt(t *testing.T) {
 	})
 }
 
-func TestASCOMThatReturnsSlowlyRaisesNoAlarm(t *testing.T) {
+func TestASCOMThatReturnsSlowlyRaisesNoAlarm_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for _, latency := range []time.Duration{12 * time.Second, 45 * time.Second} {
 		for _, down := range []time.Duration{20 * time.Second, 3 * time.Minute, 4 * time.Minute} {
@@ -131,7 +131,7 @@ func TestASCOMThatReturnsSlowlyRaisesNoAlarm(t *testing.T) {
 }
 
 // With Groups, a new leader needs several queries for its first poll.
-func TestANodeWithGroupsThatStartsBesideASlowSCOMIsNeverRed(t *testing.T) {
+func TestANodeWithGroupsThatStartsBesideASlowSCOMIsNeverRed_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{scom: withComputers(0), settings: ofPrinters}, func(w *world) {
 		w.awaitEvents(w.printerFails(), time.Minute, "prn1.contoso.corp 0")

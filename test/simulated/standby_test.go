@@ -145,7 +145,7 @@ func TestHandoversToAStandbyWithAnotherPassword(t *testing.T) {
 	}
 }
 
-func TestFailbackWaitsForThePasswordOfThePrimary(t *testing.T) {
+func TestFailbackWaitsForThePasswordOfThePrimary_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, withOwnSecrets(t, 2), func(w *world) {
 		w.formed()

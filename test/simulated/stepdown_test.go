@@ -85,7 +85,7 @@ func TestThePairFailsOverBeforeItPages(t *testing.T) {
 	}
 }
 
-func TestLeadershipStaysIfSCOMFailsBothNodesAlike(t *testing.T) {
+func TestLeadershipStaysIfSCOMFailsBothNodesAlike_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for name, faults := range map[string]scomtest.Faults{
@@ -110,7 +110,7 @@ func TestLeadershipStaysIfSCOMFailsBothNodesAlike(t *testing.T) {
 	}
 }
 
-func TestQueriesThatHangForTheLeaderLeadToALogonAndAFailover(t *testing.T) {
+func TestQueriesThatHangForTheLeaderLeadToALogonAndAFailover_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inPairWithOwnConsoles(t, newPair(), func(w *world, _ map[string]*scomtest.Console) {
 		w.raise(1)
@@ -129,7 +129,7 @@ func TestQueriesThatHangForTheLeaderLeadToALogonAndAFailover(t *testing.T) {
 	})
 }
 
-func TestQueriesThatHangForBothNodesCauseEverFewerFailovers(t *testing.T) {
+func TestQueriesThatHangForBothNodesCauseEverFewerFailovers_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, newPair(), func(w *world) {
 		w.formed()
@@ -143,7 +143,7 @@ func TestQueriesThatHangForBothNodesCauseEverFewerFailovers(t *testing.T) {
 }
 
 // The probes may differ by chance here, so one failover is allowed.
-func TestAConsoleThatHangsNowAndThenDoesNotSendLeadershipBackAndForth(t *testing.T) {
+func TestAConsoleThatHangsNowAndThenDoesNotSendLeadershipBackAndForth_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, newPair(), func(w *world) {
 		w.formed()
@@ -155,7 +155,7 @@ func TestAConsoleThatHangsNowAndThenDoesNotSendLeadershipBackAndForth(t *testing
 	})
 }
 
-func TestAConsoleThatHangsForWhicheverNodeLeadsCausesFewFailovers(t *testing.T) {
+func TestAConsoleThatHangsForWhicheverNodeLeadsCausesFewFailovers_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inPairWithOwnConsoles(t, newPair(), func(w *world, consoleOf map[string]*scomtest.Console) {
 		stuck := ""
@@ -196,7 +196,7 @@ func TestANewLeaderThatIsCutOffHandsBackAsSoon(t *testing.T) {
 	})
 }
 
-func TestAPatchNightInWhichSCOMReturnsForTheStandbyFirst(t *testing.T) {
+func TestAPatchNightInWhichSCOMReturnsForTheStandbyFirst_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for gap, want := range map[time.Duration][]string{15 * time.Second: nil, 3 * time.Minute: {"work", "failback"}} {
@@ -219,7 +219,8 @@ func TestAPatchNightInWhichSCOMReturnsForTheStandbyFirst(t *testing.T) {
 }
 
 // The outage of another destination, which both nodes have, must not use up the minute.
-func TestEachPipelineGetsItsMinuteBeforeAFailover(t *testing.T) {
+func TestEachPipelineGetsItsMinuteBeforeAFailover_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	s := newPair()
 	s.settings = `"Destinations": [{"Name": "gone", "Type": "webhook", "Url": "http://gone:80/"}],`
 	inPairWithOwnConsoles(t, s, func(w *world, _ map[string]*scomtest.Console) {

@@ -55,7 +55,7 @@ func (w *world) wantWarnings(topic string, want ...string) {
 	}
 }
 
-func TestAnOldTokenIsAcceptedAndAuditedUntilItIsRemoved(t *testing.T) {
+func TestAnOldTokenIsAcceptedAndAuditedUntilItIsRemoved_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for key, path := range map[string]string{"CallbackTokenFile": "/event_post/", "OperatorTokenFile": "/api/v1/loglevel", "ReadTokenFile": ""} {
 		t.Run(key, func(t *testing.T) {
@@ -97,6 +97,7 @@ func TestAnOldTokenIsAcceptedAndAuditedUntilItIsRemoved(t *testing.T) {
 }
 
 func TestATokenEndsWithItsFile(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for key, request := range map[string][2]string{
 		"CallbackTokenFile": {http.MethodPost, "/event_post/"},
 		"OperatorTokenFile": {http.MethodPost, "/api/v1/loglevel"},
@@ -151,7 +152,8 @@ func TestAWitnessWithoutTheReadTokenIsAWarning(t *testing.T) {
 	})
 }
 
-func TestANodeThatKeepsAReplacedOperatorTokenIsAWarning(t *testing.T) {
+func TestANodeThatKeepsAReplacedOperatorTokenIsAWarning_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, withTokenFiles(t, "OperatorTokenFile"), func(w *world) {
 		const shared = "OperatorTokenFile of witness holds a token"
 		w.wantWarnings("Auth.", shared)
@@ -168,7 +170,7 @@ func TestANodeThatKeepsAReplacedOperatorTokenIsAWarning(t *testing.T) {
 	})
 }
 
-func TestACloseAcceptedElsewhereDoesNotHideANodeWithAnotherToken(t *testing.T) {
+func TestACloseAcceptedElsewhereDoesNotHideANodeWithAnotherToken_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, withTokenFiles(t, "CallbackTokenFile"), func(w *world) {
 		w.formed()
@@ -195,7 +197,8 @@ func TestACloseAcceptedElsewhereDoesNotHideANodeWithAnotherToken(t *testing.T) {
 	})
 }
 
-func TestTheLeaderWarnsOfASecretThatItCouldNotOpenAgain(t *testing.T) {
+func TestTheLeaderWarnsOfASecretThatItCouldNotOpenAgain_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	s := withOwnSecrets(t, 3)
 	key, public, _ := settings.NewSecretKey(time.Now())
 	another, _, _ := settings.NewSecretKey(time.Now())

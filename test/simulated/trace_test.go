@@ -82,7 +82,7 @@ func TestAnotherNodeAnswersForALostLeader(t *testing.T) {
 }
 
 // Every answer to "why was nobody woken?" comes from a running site and has its exact words.
-func TestWhyWasNobodyWoken(t *testing.T) {
+func TestWhyWasNobodyWoken_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for name, c := range map[string]struct {

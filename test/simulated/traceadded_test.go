@@ -10,7 +10,7 @@ import (
 	"scomconnector/test/testmain"
 )
 
-func TestTraceDoubtsNothingFromBeforeADestinationExisted(t *testing.T) {
+func TestTraceDoubtsNothingFromBeforeADestinationExisted_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, settings: noLow}, func(w *world) {
 		defer w.openHook().Close()

@@ -11,6 +11,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 // checkLine returns a node's line about an alert at a destination, which must have this delivery and mention these texts.
@@ -83,7 +84,8 @@ func TestTraceFindsAllThatWaitsForASlowDestination(t *testing.T) {
 }
 
 // The follower is asked, whose copy of the record trails the leader's.
-func TestTraceDeniesOnlyWhatWasClearlyRefused(t *testing.T) {
+func TestTraceDeniesOnlyWhatWasClearlyRefused_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
 		w.formed()
 		w.lams[0].SetFaults(publishertest.Faults{Status: 401})

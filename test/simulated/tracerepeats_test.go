@@ -96,7 +96,7 @@ func TestTraceDoesNotTakeAnEditForARepeat(t *testing.T) {
 	})
 }
 
-func TestTraceOfARepeatThatAPagerDoesNotNeed(t *testing.T) {
+func TestTraceOfARepeatThatAPagerDoesNotNeed_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withHeedingPager(t, 10, func(v *vendorSite) {
 		id := v.incident(diskFull)
@@ -117,7 +117,7 @@ func TestTraceOfARepeatThatAPagerDoesNotNeed(t *testing.T) {
 	})
 }
 
-func TestTraceOfARepeatThatAChatDoesNotNeed(t *testing.T) {
+func TestTraceOfARepeatThatAChatDoesNotNeed_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withOnly(t, "slack", 10, "", func(v *vendorSite) {
 		id := v.group.Raise(diskFull)
@@ -146,7 +146,8 @@ func TestTraceOfARepeatThatThePagerNoLongerSelects(t *testing.T) {
 	}
 }
 
-func TestTraceOfARepeatThatAnOperatorsMuteDrops(t *testing.T) {
+func TestTraceOfARepeatThatAnOperatorsMuteDrops_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withOnly(t, "pagerduty", 10, "", func(v *vendorSite) {
 		id := v.incident(diskFull)
 		mute := v.muteForMinutes(5, v1.MuteSelection{Host: "sql01"})
@@ -169,7 +170,8 @@ func TestTraceOfARepeatThatAnOperatorsMuteDrops(t *testing.T) {
 	})
 }
 
-func TestTraceOfARepeatThatAWindowPostpones(t *testing.T) {
+func TestTraceOfARepeatThatAWindowPostpones_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withOnly(t, "pagerduty", 60, pagerWindow("all"), func(v *vendorSite) {
 		id := v.incident(diskFull)
 		v.repeatAfter(3*time.Minute, id)
@@ -199,7 +201,8 @@ func TestAPostponedRepeatSurvivesAChangeOfStateAndACrash(t *testing.T) {
 	})
 }
 
-func TestTraceOfFailuresThatAWindowDrops(t *testing.T) {
+func TestTraceOfFailuresThatAWindowDrops_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withOnly(t, "pagerduty", 60, pagerWindow("monitors"), func(v *vendorSite) {
 		paged := v.incident(diskFull)
 		v.pass(3 * time.Minute)
@@ -241,7 +244,8 @@ func TestTraceNamesTheMuteThatDropsAFailureAmongSeveral(t *testing.T) {
 	})
 }
 
-func TestTraceOfAnAlertThatWasAcknowledgedBeforeItPaged(t *testing.T) {
+func TestTraceOfAnAlertThatWasAcknowledgedBeforeItPaged_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	withHeedingPager(t, 10, func(v *vendorSite) {
 		rule := v.group.Raise(diskFull)
 		monitor := v.group.Raise(unhealthyMonitor())
@@ -257,7 +261,8 @@ func TestTraceOfAnAlertThatWasAcknowledgedBeforeItPaged(t *testing.T) {
 	})
 }
 
-func TestTraceOfAMonitorWithoutReminders(t *testing.T) {
+func TestTraceOfAMonitorWithoutReminders_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Run("no RemindMinutes", func(t *testing.T) {
 		withOnly(t, "pagerduty", 0, "", func(v *vendorSite) {
 			id := v.incident(unhealthyMonitor())

@@ -9,10 +9,12 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 // While a LAM or SCOM is away every node says when it is tried again, and any of them has it tried at once.
 func TestWhatIsAwayIsTriedByHandThroughAnyNode(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		what       string
