@@ -233,6 +233,7 @@ func filled(t *testing.T, c *clustertest.Cluster) {
 			})
 		}
 		do(op)
+		do(statetest.Summaries(info, byte(p)))
 	}
 	amend("alerts/d2", 2)
 	do(state.Rewind{Pipeline: "alerts/d1", To: alert.MillisOf(at.Add(10 * time.Minute)), Author: "anna", At: at})

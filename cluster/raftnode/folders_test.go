@@ -124,14 +124,14 @@ func keep(t *testing.T, name string) {
 		commitN(t, term, 0, 200)
 		fillToLimits(t, n, term, "before")
 		amendToLimits(t, n, term, 'b')
-		addMutes(t, term, "before")
+		addMutesAndSummaries(t, n, term, "before")
 		if err := n.raft.inst.Load().raft.Snapshot().Error(); err != nil {
 			t.Fatal(err)
 		}
 		commitN(t, term, 200, 230)
 		fillToLimits(t, n, term, "after")
 		amendToLimits(t, n, term, 'a')
-		addMutes(t, term, "after")
+		addMutesAndSummaries(t, n, term, "after")
 		archiveNow(t, n)
 	})
 	pack(t, dir, name+".tar.gz")
@@ -267,8 +267,9 @@ func amendToLimits(t *testing.T, n *Node, term cluster.Term, part byte) {
 	}
 }
 
-func addMutes(t *testing.T, term cluster.Term, part string) {
-	for _, op := range statetest.Mutes(part) {
+func addMutesAndSummaries(t *testing.T, n *Node, term cluster.Term, part string) {
+	p, _ := n.View().State.Pipeline("p")
+	for _, op := range append(statetest.Mutes(part), statetest.Summaries(p, part[0])) {
 		if res, err := term.Propose(t.Context(), op); err != nil || res.Err != nil {
 			t.Fatalf("%T: %v, %v", op, err, res.Err)
 		}

@@ -97,6 +97,15 @@ func everyOp() []Op {
 		Accept{Request: fullRequest(1), MaxEntries: 100_000, MaxBytes: 64 << 20},
 		SetMute{ForgetBefore: t0, Mute: Mute{ID: "a", Hosts: hostname.NewList("web01", "db*"), Object: "C:"}},
 		SetMute{Mute: Mute{ID: "a", Host: "web01", Revision: 2}},
+		Commit{Pipeline: "p",
+			Baselines: []ledger.BaselineUpdate{{ID: testID(2), Baseline: ledger.Baseline{Kind: ledger.BaselineVoid, HeldBy: 300}}},
+			Flags: &ledger.FlagEdit{To: ledger.Flags{
+				Faults: ledger.Faults{Page: ledger.Fault{Lasted: time.Second, OnlyAlert: testID(3)}},
+				Summaries: []ledger.Summary{
+					{Number: 300, Kind: 1 << 60, TemplateJSON: "{}", Route: "ops", HasNews: true, Held: 4, HeldAtOpening: 3, BeganAt: ms0, AdmitsUntil: ms0 + 5},
+					{Number: 301, Flaps: true},
+				},
+			}}},
 	}
 }
 

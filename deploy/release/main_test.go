@@ -69,7 +69,7 @@ func TestAReleaseKeepsWhatItWrites(t *testing.T) {
 			t.Errorf("%s: %v", free, err)
 		}
 	}
-	if err := checkSamples("v0.7.0"); err != nil {
+	if err := checkSamples("v0.8.0"); err != nil {
 		t.Errorf("a version whose data is kept: %v", err)
 	}
 	err := release(t.Context(), options{version: "v9.9.9", out: t.TempDir()})

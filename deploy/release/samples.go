@@ -25,6 +25,7 @@ var samples = append([]sample{
 	{"cmd/daemon/trace/record/testdata/frozen", ".zip", "TestRecordsOfEveryReleaseOpenWhole", "-keep-record"},
 	{"test/simulated/testdata/nodes", ".zip", "TestANodeResumesFromTheFolderOfEveryRelease", "-keep-node"},
 	{"test/simulated/testdata/nodes/pager", ".zip", "TestANodeResumesFromTheFolderOfEveryReleaseWithAPager", "-keep-node"},
+	{"test/simulated/testdata/nodes/summaries", ".zip", "TestSummariesAndListMutesOfEveryReleaseKeepTheirEffect", "-keep-node"},
 	{"cmd/settings/testdata/frozen", "", "TestSettingsOfEveryReleaseKeepTheirValues", "-keep-settings"},
 	{"test/processes/testdata/files", "", "TestJoinFilesAndBackupsOfEveryReleaseOpen", "-keep-files"},
 }, factSamples()...)
@@ -36,7 +37,7 @@ func factSamples() (all []sample) {
 	for _, fact := range []string{
 		"baselines", "replay", "selection", "new-filter", "reconcile-fails", "vanished", "skipped", "console", "shown",
 		"closes-since",
-		"posts-fail", "unread-for", "away-for", "mutes", "password-mark",
+		"posts-fail", "unread-for", "away-for", "mutes", "password-mark", "pages-rejected", "receiver",
 	} {
 		all = append(all, sample{
 			dir:  "test/simulated/testdata/nodes/" + fact,

@@ -4,9 +4,13 @@ import (
 	"bytes"
 	"encoding/json"
 	"flag"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -26,6 +30,12 @@ var keepFiles = flag.String("keep-files", "", "write testdata/files/`VERSION`, o
 const (
 	frozenToken    = "the operator's token"
 	frozenPassword = "plain:simulated"
+
+	// From 0.8.0 on. A backup has the settings, but no summaries, mutes or record.
+	frozenMuteToken = "the token for mutes"
+	frozenCatchAll  = `"Destinations": [{"Name": "default", "Filter": "name == 'database'"},
+		{"Name": "noc", "Type": "webhook", "Url": "%s", "Pages": true, "Unless": ["default"], "SummariseAfter": 3}],
+		"MuteWindows": [{"Days": "Sun", "Hours": "02:00-06:00", "TimeZone": "UTC", "Hosts": ["web01", "web02"]}],`
 )
 
 // A backup may be opened years after it was written. The files in testdata/files are never written again. The test joins without the
@@ -42,7 +52,9 @@ func TestJoinFilesAndBackupsOfEveryReleaseOpen(t *testing.T) {
 	for _, dir := range dirs {
 		t.Run(filepath.Base(dir), func(t *testing.T) {
 			backup := openFrozen(t, dir, "n1.backup", joinfile.Manifest{Kind: joinfile.KindBackup, NodeID: "n1", Role: cluster.Primary})
-			joinFrozen(t, backup, 1)
+			if node := joinFrozen(t, backup, 1); !regexp.MustCompile(`^v0(-|\.[5-7]\.)`).MatchString(filepath.Base(dir)) {
+				checkFrozenCatchAll(t, node)
+			}
 			second := openFrozen(t, dir, "secondary.join", joinfile.Manifest{
 				Kind:           joinfile.KindNode,
 				NodeID:         "secondary",
@@ -102,15 +114,37 @@ func joinFrozen(t *testing.T, f *joinfile.File, wantMembers int) *settings.Node 
 	return node
 }
 
+func checkFrozenCatchAll(t *testing.T, node *settings.Node) {
+	t.Helper()
+	if token, err := os.ReadFile(node.Auth.MuteTokenFile); err != nil || string(token) != frozenMuteToken {
+		t.Errorf("got the mute token %q (%v), want %q", token, err, frozenMuteToken)
+	}
+	text, err := os.ReadFile(filepath.Join(node.Dir, settings.ClusterFileName))
+	shared, faults := settings.ParseCluster(settings.ClusterFileName, text, settings.Options{})
+	if err != nil || len(faults) > 0 {
+		t.Fatal(err, faults)
+	}
+	noc := shared.Destinations[1]
+	if got := fmt.Sprint(noc.Unless, noc.SummariseAfter, shared.MuteWindows[0].HostNames()); got != "[default] 3 [web01 web02]" {
+		t.Errorf("the catch-all and the window's hosts read as %s", got)
+	}
+}
+
 // freezeFiles keeps what a running single node writes for a backup, and for a second member.
 func freezeFiles(t *testing.T, dir string) {
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	p := rig.NewTestbed(t, rig.TestbedOptions{NodeSettings: rig.DefaultTiming + `"Auth": {"OperatorTokenFile": "token"},`})
+	pager := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer pager.Close()
+	p := rig.NewTestbed(t, rig.TestbedOptions{
+		NodeSettings:    rig.DefaultTiming + `"Auth": {"OperatorTokenFile": "token", "MuteTokenFile": "mute-token"},`,
+		ClusterSettings: fmt.Sprintf(frozenCatchAll, pager.URL),
+	})
 	pr := p.Procs[0]
 	node, backup, active := filepath.Join(pr.Dir, "node.json"), p.Path("n1.backup"), filepath.Join(pr.Dir, "data", "settings.json")
 	rig.WriteSecret(t, pr.Dir, "token", frozenToken)
+	rig.WriteSecret(t, pr.Dir, "mute-token", frozenMuteToken)
 	p.RunCommand("secret", "keygen", "--node", node)
 	pr.Start()
 	rig.Await(t, "the node has saved the settings in use", time.Minute, func() bool {

@@ -30,6 +30,7 @@ type frozenFact struct {
 	site       site
 	serviceNow bool                // the destination is ServiceNow instead of PagerDuty
 	keys       string              // further keys of the destination, each with a comma behind it
+	others     string              // further destinations, each with a comma behind it
 	before     func(v *vendorSite) // at minute 0; may be nil
 	past       func(v *vendorSite) // at minute 11, a minute after the node's start; may be nil
 	effect     func(v *vendorSite) // at minute 61, with the node stopped on a release's folder
@@ -43,6 +44,7 @@ func TestBaselinesAndFlagsOfEveryReleaseKeepTheirEffect(t *testing.T) {
 		frozenBaselines, frozenReplay, frozenSelection, frozenNewFilter, frozenReconcileFails,
 		frozenVanished, frozenSkipped, frozenConsole, frozenShown, frozenClosesSince,
 		frozenPostsFail, frozenUnreadFor, frozenAwayFor, frozenMutes, frozenPasswordMark,
+		frozenPagesRejected, frozenReceiver,
 	} {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
@@ -63,27 +65,7 @@ func TestBaselinesAndFlagsOfEveryReleaseKeepTheirEffect(t *testing.T) {
 // afterPast plays the hour with the present program, which brings SCOM and the destination to where the release has left them.
 // Without a dataDir the node has its disk in memory, which is faster.
 func (f frozenFact) afterPast(t *testing.T, dataDir string, then func(v *vendorSite)) {
-	vendor := "pagerduty"
-	access := `"RoutingKey": "plain:` + recipeSecrets["pagerduty-key"] + `"`
-	if f.serviceNow {
-		vendor = "servicenow"
-		access = `"Username": "scom", "Password": "plain:` + recipeSecrets["servicenow-password"] + `"`
-	}
-	s := f.site
-	s.lams = cmp.Or(s.lams, noLAM)
-	s.home = t.TempDir()
-	s.settings += fmt.Sprintf(`"Destinations": [{"Name": "d", "Type": %q, "Url": "http://127.0.0.9", %s %s}],`, vendor, f.keys, access)
-	synctest.Test(t, func(t *testing.T) {
-		v := &vendorSite{world: newWorld(t, s)}
-		v.standIn(recipe{"Name": vendor})
-		ln, err := v.net.Listen("127.0.0.9:80")
-		if err != nil {
-			t.Fatal(err)
-		}
-		v.server.Serve(ln)
-		defer v.server.Close()
-		defer v.close()
-		v.dataDir = dataDir
+	f.inSite(t, dataDir, func(v *vendorSite) {
 		if f.before != nil {
 			f.before(v)
 		}
@@ -97,6 +79,33 @@ func (f frozenFact) afterPast(t *testing.T, dataDir string, then func(v *vendorS
 		v.stop("primary")
 		v.untilMinute(61)
 		then(v)
+	})
+}
+
+// inSite runs play at minute 0, in a world with the fact's destination and a node that is not started.
+func (f frozenFact) inSite(t *testing.T, dataDir string, play func(v *vendorSite)) {
+	vendor := "pagerduty"
+	access := `"RoutingKey": "plain:` + recipeSecrets["pagerduty-key"] + `"`
+	if f.serviceNow {
+		vendor = "servicenow"
+		access = `"Username": "scom", "Password": "plain:` + recipeSecrets["servicenow-password"] + `"`
+	}
+	s := f.site
+	s.lams = cmp.Or(s.lams, noLAM)
+	s.home = t.TempDir()
+	s.settings += fmt.Sprintf(`"Destinations": [%s{"Name": "d", "Type": %q, "Url": "http://127.0.0.9", %s %s}],`, f.others, vendor, f.keys, access)
+	synctest.Test(t, func(t *testing.T) {
+		v := &vendorSite{world: newWorld(t, s)}
+		v.standIn(recipe{"Name": vendor})
+		ln, err := v.net.Listen("127.0.0.9:80")
+		if err != nil {
+			t.Fatal(err)
+		}
+		v.server.Serve(ln)
+		defer v.server.Close()
+		defer v.close()
+		v.dataDir = dataDir
+		play(v)
 	})
 }
 

@@ -25,7 +25,7 @@ func TestRecordsOfEveryReleaseOpenWhole(t *testing.T) {
 		start := time.Now()
 		synctest.Sleep(time.Hour)
 		if *keepRecord != "" {
-			freezeRecord(t, filepath.Join("testdata", "frozen", *keepRecord+".zip"), withObjectsAndReminders(frozenEntries(start)))
+			freezeRecord(t, filepath.Join("testdata", "frozen", *keepRecord+".zip"), withSummariesAndCauses(withObjectsAndReminders(frozenEntries(start))))
 		}
 		paths, err := filepath.Glob(filepath.Join("testdata", "frozen", "*.zip"))
 		if err != nil || len(paths) == 0 {
@@ -41,8 +41,12 @@ func TestRecordsOfEveryReleaseOpenWhole(t *testing.T) {
 				t.Fatal(err)
 			}
 			want := frozenEntries(start)
-			if name := filepath.Base(path); name != "v0.5.0.zip" && !strings.HasPrefix(name, "v0-") {
+			switch name := filepath.Base(path); {
+			case name == "v0.5.0.zip", strings.HasPrefix(name, "v0-"):
+			case name == "v0.6.0.zip", name == "v0.7.0.zip":
 				want = withObjectsAndReminders(want)
+			default:
+				want = withSummariesAndCauses(withObjectsAndReminders(want))
 			}
 			r := Open(config(dir))
 			if found := r.Search(t.Context(), Query{Words: []string{"sql01."}}).Alerts; len(found) != 1 {
@@ -87,6 +91,25 @@ func withObjectsAndReminders(entries []Entry) []Entry {
 	for i := range entries {
 		entries[i].Object = []string{"", "C:", "Verkäufe"}[i%3]
 		entries[i].Reminder = entries[i].Outcome == alert.OutcomeDelivered && i > 0
+	}
+	return entries
+}
+
+// withSummariesAndCauses adds the outcomes and fields that the samples have from 0.8.0 on. It must not change either.
+func withSummariesAndCauses(entries []Entry) []Entry {
+	summary := alert.SummaryNumber(300).ID()
+	for outcome := alert.OutcomeUnchanged; outcome <= alert.OutcomeSummarised; outcome++ {
+		e := entries[len(entries)-1]
+		e.ID[15]++
+		e.At += 60_000
+		e.Outcome, e.Detail = outcome, summary.String()
+		entries = append(entries, e)
+	}
+	entries[0].ID = summary
+	for i := range entries {
+		e := &entries[i]
+		e.RepeatCause = alert.RepeatCause(i) % (alert.RepeatOverQuota + 1)
+		e.IsMonitorAlert, e.NoWorkflow, e.Written, e.WriteUnneeded, e.FieldsOnly = i&1 != 0, i&2 != 0, i&4 != 0, i&8 != 0, i&16 != 0
 	}
 	return entries
 }

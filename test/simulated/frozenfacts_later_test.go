@@ -1,6 +1,7 @@
 package simulated
 
 import (
+	"bytes"
 	"net/http"
 	"time"
 
@@ -9,9 +10,10 @@ import (
 	"scomconnector/poller/ledger"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/rig"
 )
 
-// These are the frozen facts that 0.6.0 has added.
+// These are the frozen facts that 0.6.0 and later releases have added.
 
 // A pager that was down is tested at the start, although no alert waits.
 var frozenPostsFail = frozenFact{
@@ -97,6 +99,32 @@ var frozenPasswordMark = frozenFact{
 		v.consoles[0].Heal()
 		v.pass(2 * time.Minute)
 		if got := v.triggers()[frozenID(1)]; len(got) != 1 {
+			v.t.Errorf("got triggers at %v, want one", got)
+		}
+	},
+}
+
+// The outage of a pager that rejects only alerts continues, although it accepts every test event.
+var frozenPagesRejected = frozenFact{
+	name:    "pages-rejected",
+	hasFlag: func(f ledger.Flags) bool { return f.Faults.Page.IsActive() },
+	site:    slowAlarms,
+	past: func(v *vendorSite) {
+		v.untilMinute(40)
+		v.server.SetFaults(publishertest.Faults{RejectIf: func(e []byte) bool { return bytes.Contains(e, []byte("disk full")) }})
+		v.raiseFrozen(scomtest.Alert{}, 1, 2)
+	},
+	effect: func(v *vendorSite) { v.startsAndRaisesEarly("destination-outage-d") },
+}
+
+// The stored checksum still fits the unchanged address and key. A misread one would send the open alert again.
+var frozenReceiver = frozenFact{
+	name:    "receiver",
+	hasFlag: func(f ledger.Flags) bool { return len(f.Receivers) == 1 },
+	past:    func(v *vendorSite) { v.raiseFrozen(scomtest.Alert{}, 1) },
+	effect: func(v *vendorSite) {
+		v.startsAndHasPaged(1)
+		if got := (&rig.Pager{PagerDuty: v.pager}).Triggers()[frozenID(1)]; len(got) != 1 {
 			v.t.Errorf("got triggers at %v, want one", got)
 		}
 	},
