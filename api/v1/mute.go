@@ -22,7 +22,7 @@ type MuteSelection struct {
 	Alarms bool `json:"alarms,omitempty"`
 }
 
-// SetHosts replaces the selection's hosts. A single host becomes Host, which every release knows.
+// SetHosts replaces the selection's hosts. A single host becomes Host.
 func (s *MuteSelection) SetHosts(hosts []string) {
 	s.Host = ""
 	s.Hosts = hostname.NewList(hosts...)

@@ -15,6 +15,10 @@ import (
 	"scomconnector/test/pipenet"
 )
 
+// A release that adds no kind of command has no older members, so the code for them would go untested
+// until the next release that does. These tests therefore pretend that every Commit is new.
+func init() { state.PreviousMaxKind = state.KindOf(state.Commit{}) - 1 }
+
 // GreetingOf returns a running member's greeting, which it also sends to a caller that it rejects.
 func GreetingOf(t *testing.T, network *pipenet.Net, m cluster.Member) peer.Greeting {
 	t.Helper()
@@ -36,7 +40,7 @@ func RunOldMember(t *testing.T, network *pipenet.Net, m cluster.Member, g peer.G
 		t.Fatal(err)
 	}
 
-	g.Version = "v0.6.0"
+	g.Version = "v0.1.0"
 	g.MaxKind = state.PreviousMaxKind - 1
 	port := &peer.Port{
 		Listener:      ln,

@@ -24,9 +24,6 @@ func (s *Server) Propose(ctx context.Context, op state.Op) (state.Result, error)
 			return state.Result{}, err
 		}
 		res, err := s.tryPropose(ctx, op, data)
-		if earlier, ok := EarlierKind(op); ok && errors.Is(err, cluster.ErrOldMember) {
-			return s.Propose(ctx, earlier)
-		}
 		if !errors.Is(err, cluster.ErrTermOver) && !errors.Is(res.Err, cluster.ErrTermOver) {
 			return res, err
 		}
@@ -35,17 +32,6 @@ func (s *Server) Propose(ctx context.Context, op state.Op) (state.Result, error)
 			return state.Result{}, noLeaderError(lastErr, err)
 		}
 	}
-}
-
-// EarlierKind returns op as a kind of command that the previous release knows, if it has a
-// different one. Only a close request does, because it cannot wait for the end of an upgrade.
-func EarlierKind(op state.Op) (earlier state.Op, ok bool) {
-	accept, ok := op.(state.Accept)
-	if !ok || accept.MergesEqual {
-		return nil, false
-	}
-	accept.MergesEqual = true
-	return accept, true
 }
 
 // notSentError explains why a request did not reach the leader. It matches cluster.ErrTermOver, so

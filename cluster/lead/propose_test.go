@@ -5,43 +5,32 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/state"
 )
 
-// olderLeader is a backend whose leader, the secondary, runs the previous release.
+// olderLeader is a backend whose leader, the secondary, lacks the command for a mute.
 type olderLeader struct{ fake }
 
 func (*olderLeader) Leader() (string, bool) { return "secondary", true }
 
-func (*olderLeader) Call(_ context.Context, nodeID string, r peer.Request) (peer.Response, error) {
-	resp := peer.Response{Greeting: peer.Greeting{
+func (*olderLeader) Call(_ context.Context, nodeID string, _ peer.Request) (peer.Response, error) {
+	greeting := peer.Greeting{
 		Protocol: peer.ProtocolVersion,
 		NodeID:   nodeID,
-		Version:  "v0.7.0",
-		MaxKind:  state.PreviousMaxKind,
-	}}
-	command, err := state.Decode(r.Command)
-	if state.KindOf(command.Op) > state.PreviousMaxKind {
-		resp.Fault = "an unknown command"
+		Version:  "v1.0.0",
+		MaxKind:  state.KindOf(state.SetMute{}) - 1,
 	}
-	return resp, err
+	return peer.Response{Greeting: greeting, Fault: "an unknown command"}, nil
 }
 
-func TestOnlyACloseRequestReachesAnOlderLeaderInAnEarlierKind(t *testing.T) {
+func TestACommandThatAnOlderLeaderLacksIsRefusedWithItsRelease(t *testing.T) {
 	s, _ := server(&fake{})
 	s.Backend = &olderLeader{}
-
-	request := state.CloseRequest{ID: "a", Alert: [16]byte{1}, State: 255, Node: "primary", At: time.Now().UTC()}
-	if _, err := s.Propose(t.Context(), state.Accept{Request: request, MaxEntries: 9, MaxBytes: 1 << 20}); err != nil {
-		t.Errorf("a close request: %v", err)
-	}
-
-	_, err := s.Propose(t.Context(), state.Rewind{Pipeline: "alerts/default", KeepDelivered: true, At: time.Now().UTC()})
-	if !errors.Is(err, cluster.ErrOldMember) || !strings.Contains(err.Error(), "secondary runs v0.7.0") {
-		t.Errorf("a rewind: got %v, want a refusal that names the leader", err)
+	_, err := s.Propose(t.Context(), state.SetMute{})
+	if !errors.Is(err, cluster.ErrOldMember) || !strings.Contains(err.Error(), "secondary runs v1.0.0") {
+		t.Errorf("got %v, want a refusal that names the leader", err)
 	}
 }

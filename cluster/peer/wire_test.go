@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -42,6 +43,17 @@ func TestWhatAReleasedVersionSendsIsReadAndWrittenAsItWas(t *testing.T) {
 		read := reflect.New(reflect.TypeOf(now))
 		if err := ReadFrame(&b, read.Interface()); err != nil || !reflect.DeepEqual(read.Elem().Interface(), now) {
 			t.Errorf("read %s: got %+v, %v", released, read.Elem(), err)
+		}
+	}
+}
+
+func TestOnlyThePreviousReleaseIsAcceptedBesideThisOne(t *testing.T) {
+	const of070, of080 = 28, 33
+	for maxKind, isRefused := range map[byte]bool{of070: true, of080: false} {
+		theirs := Greeting{Protocol: ProtocolVersion, NodeID: "n1", MaxKind: maxKind}
+		got := Greeting{NodeID: "n2"}.RejectionOf(theirs, true)
+		if (got != "") != isRefused || strings.Contains(got, "0.8.0") != isRefused {
+			t.Errorf("kind %d: got %q, want a refusal that names the release to install: %t", maxKind, got, isRefused)
 		}
 	}
 }

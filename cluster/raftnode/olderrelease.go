@@ -6,16 +6,15 @@ import (
 	"time"
 
 	"scomconnector/cluster"
-	"scomconnector/cluster/lead"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/kit/retry"
 )
 
-// This file handles members of the previous release, which stop at the first command that they do
-// not know. An elected node passes leadership to such a member if it can. Otherwise it takes their
-// votes before it commits such a command. So an older member has a vote only as long as it can read
-// the log, and the leader keeps its majority when the member stops.
+// This file guards the upgrade to any release that adds a kind of command. An older member stops at
+// the first command that it does not know, so an elected node passes leadership to such a member if
+// it can. Otherwise it takes their votes before it commits such a command. So an older member has a
+// vote only as long as it can read the log, and the leader keeps its majority when the member stops.
 
 // olderStopTimeout limits the wait for an older leader's process to end after its handover.
 const olderStopTimeout = 2 * time.Second
@@ -86,24 +85,18 @@ func (t *term) mustLoseVote(p *remote) bool {
 	return p.Status().IsOlder()
 }
 
-// awaitVotersSupport returns op in a kind that every voter can apply. If there is no such kind, it
-// waits for the demotion of the older voters.
-func (t *term) awaitVotersSupport(ctx context.Context, op state.Op) (state.Op, error) {
+// awaitVotersSupport waits for the demotion of the older voters, unless they can apply op.
+func (t *term) awaitVotersSupport(ctx context.Context, op state.Op) error {
 	for {
-		err := t.olderVoter().CheckSupports(op)
-		if err == nil {
-			return op, nil
-		}
-		if earlier, ok := lead.EarlierKind(op); ok {
-			return earlier, nil
-		}
-		switch {
+		switch err := t.olderVoter().CheckSupports(op); {
+		case err == nil:
+			return nil
 		case t.ctx.Err() != nil:
-			return nil, cluster.ErrTermOver
+			return cluster.ErrTermOver
 		case !t.mayLead():
-			return nil, err
+			return err
 		case !retry.Sleep(ctx, proposeRetryInterval):
-			return nil, ctx.Err()
+			return ctx.Err()
 		}
 	}
 }

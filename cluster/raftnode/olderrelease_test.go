@@ -70,10 +70,8 @@ func TestAnUpgradedNodeInMaintenanceDemotesNoOlderMember(t *testing.T) {
 		c.Eventually(time.Minute, "another node is elected", func() bool {
 			return c.Node("secondary").View().State.Leader() != "primary"
 		})
-		request := state.CloseRequest{ID: "a", Alert: [16]byte{1}, State: 255, Node: "secondary", At: time.Now().UTC()}
-		accept := state.Accept{Request: request, MaxEntries: 9, MaxBytes: 1 << 20}
-		if res, err := c.Node("secondary").Propose(t.Context(), accept); err != nil || res.Err != nil {
-			t.Errorf("a close request: got %v and %v", err, res.Err)
+		if _, err := c.Node("secondary").Propose(t.Context(), state.SetMute{}); err == nil {
+			t.Error("a command that stops the older member is committed")
 		}
 
 		c.Start("primary")

@@ -23,8 +23,7 @@ const (
 
 // propose commits op with this term's token. See cluster.Term.
 func (t *term) propose(ctx context.Context, op state.Op) (state.Result, error) {
-	op, err := t.awaitVotersSupport(ctx, op)
-	if err != nil {
+	if err := t.awaitVotersSupport(ctx, op); err != nil {
 		return state.Result{}, fmt.Errorf("propose: %w", err)
 	}
 	data, err := state.Encode(state.Command{Token: t.token, Op: op})

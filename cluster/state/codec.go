@@ -172,10 +172,6 @@ var opCodecs = map[opKind]func(*codec, Op) Op{
 	}),
 	kindAdoptNote: opCodec(func(f *codec, x *AdoptNote) { f.note((*Note)(x)) }),
 	kindAccept:    opCodec((*codec).accept),
-	kindAcceptMerging: opCodec(func(f *codec, x *Accept) {
-		x.MergesEqual = true
-		f.accept(x)
-	}),
 	kindSettle: opCodec(func(f *codec, x *Settle) {
 		f.time(&x.At)
 		codeList(f, &x.Results, 3, (*codec).requestResult)
@@ -206,9 +202,7 @@ var opCodecs = map[opKind]func(*codec, Op) Op{
 		f.string(&x.Pipeline)
 		codeList(f, &x.Alerts, len(alert.ID{}), (*codec).id)
 	}),
-	kindSetMute:         opCodec((*codec).setMute),
-	kindSetExtendedMute: opCodec((*codec).setExtendedMute),
-	kindSetListMute:     opCodec((*codec).setListMute),
+	kindSetMute: opCodec((*codec).setMute),
 }
 
 // opCodec adapts code for opCodecs. The result encodes the op that it is passed, or returns the

@@ -23,7 +23,7 @@ const (
 	kindOldAdoptPipeline   opKind = 9
 	kindAdoptSettings      opKind = 10
 	kindAdoptNote          opKind = 11
-	kindAcceptMerging      opKind = 12 // an Accept with MergesEqual
+	kindOldAcceptMerging   opKind = 12
 	kindSettle             opKind = 13
 	kindRetry              opKind = 14
 	kindDiscard            opKind = 15
@@ -38,22 +38,21 @@ const (
 	kindOldAmend           opKind = 24
 	kindOldDowngrade       opKind = 25
 	kindOldPasswordMark    opKind = 26
-	kindSetMute            opKind = 27
-	kindSetExtendedMute    opKind = 28 // a SetMute whose mute IsExtended
+	kindOldSetMute         opKind = 27
+	kindOldSetExtendedMute opKind = 28
 	kindAccept             opKind = 29
 	kindCommit             opKind = 30
 	kindRewindKeeping      opKind = 31 // a Rewind with KeepDelivered
 	kindAdoptPipeline      opKind = 32
-	kindSetListMute        opKind = 33 // a SetMute with Hosts or a Revision
+	kindSetMute            opKind = 33
 )
 
-const (
-	// MaxKind is the highest kind of op that this release supports.
-	MaxKind = byte(kindSetListMute)
-	// PreviousMaxKind is the MaxKind of the previous release. A node with a lower one is too old to
-	// be a member.
-	PreviousMaxKind = byte(kindSetExtendedMute)
-)
+// MaxKind is the highest kind of op that this release supports.
+const MaxKind = byte(kindSetMute)
+
+// PreviousMaxKind is the MaxKind of the previous release. A node with a lower one is too old to be a
+// member. Only package clustertest changes it.
+var PreviousMaxKind = byte(kindSetMute)
 
 // KindOf returns the number that identifies op's kind in an encoded command.
 func KindOf(op Op) byte { return byte(op.kind()) }
@@ -76,29 +75,14 @@ func (Send) kind() opKind               { return kindSend }
 func (CancelSend) kind() opKind         { return kindCancelSend }
 func (Commit) kind() opKind             { return kindCommit }
 func (NoteLogon) kind() opKind          { return kindNoteLogon }
-
-func (op Accept) kind() opKind {
-	if op.MergesEqual {
-		return kindAcceptMerging
-	}
-	return kindAccept
-}
+func (Accept) kind() opKind             { return kindAccept }
+func (SetMute) kind() opKind            { return kindSetMute }
 
 func (r Rewind) kind() opKind {
 	if r.KeepDelivered {
 		return kindRewindKeeping
 	}
 	return kindRewind
-}
-
-func (op SetMute) kind() opKind {
-	switch {
-	case op.needsListFormat():
-		return kindSetListMute
-	case op.IsExtended():
-		return kindSetExtendedMute
-	}
-	return kindSetMute
 }
 
 // Encode returns c as bytes for the log. It fails if a field is out of bounds, or the command is

@@ -79,6 +79,10 @@ func replacedOps() (ops []Op) {
 			c.Flags = new(ledger.FlagEdit)
 			op = c
 		}
+		if a, ok := op.(Accept); ok {
+			a.mergesEqual = true
+			op = a
+		}
 		ops = append(ops, op)
 	}
 	// The first release took a negative time for a time, and the later ones for the mark of an attempt.
@@ -94,7 +98,7 @@ func replacedOps() (ops []Op) {
 		})
 }
 
-// Nodes of two versions read each other's commands while a cluster is upgraded.
+// A stored log may hold the commands of any release, and nodes of two releases share one during an upgrade.
 func TestCommandsOfReleasedVersionsAreRead(t *testing.T) {
 	if *keepCommands != "" {
 		text, err := os.ReadFile(filepath.Join("testdata", "commands.txt"))

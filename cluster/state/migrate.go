@@ -9,9 +9,9 @@ import (
 	"scomconnector/poller/ledger"
 )
 
-// This file and migrate_facts.go read what releases up to 0.7.0 have stored of a pipeline, and what
-// a leader of 0.7.0 writes during an upgrade. Nothing is written in those formats. They had only a
-// version and a severity for each alert, and one set of strings for both alarms and flags.
+// This file and migrate_facts.go read the formats that are no longer written. For a pipeline,
+// releases up to 0.7.0 had only a version and a severity for each alert, and one set of strings for
+// both alarms and flags.
 
 // oldOps decodes the commands that are no longer written into those that replace them.
 var oldOps = map[opKind]func(*codec) Op{
@@ -33,9 +33,26 @@ var oldOps = map[opKind]func(*codec) Op{
 		codeList(f, &op.Parked, minParkedBytes, (*codec).parked)
 		return op
 	},
+	kindOldAcceptMerging: func(f *codec) Op {
+		op := Accept{mergesEqual: true}
+		f.accept(&op)
+		return op
+	},
+	kindOldSetMute: func(f *codec) Op { return f.oldSetMute() },
+	kindOldSetExtendedMute: func(f *codec) Op {
+		op := f.oldSetMute()
+		f.muteExtension(&op.Mute)
+		return op
+	},
 	kindOldUncheckedLogon: skipObsolete,
 	kindOldDowngrade:      skipObsolete,
 	kindOldPasswordMark:   skipObsolete,
+}
+
+func (f *codec) oldSetMute() (op SetMute) {
+	f.mute(&op.Mute)
+	f.time(&op.ForgetBefore)
+	return op
 }
 
 func (f *codec) oldCommit(rewinds uint64) Commit {

@@ -261,8 +261,8 @@ func TestObsoleteCommandsChangeNothingAndAreNotWrittenAgain(t *testing.T) {
 			continue
 		}
 		count++
-		if _, err := Encode(c); err == nil || !strings.Contains(err.Error(), "upgrade") {
-			t.Errorf("%x: got %v, want the advice to upgrade", b, err)
+		if _, err := Encode(c); err == nil {
+			t.Errorf("%x is encoded again", b)
 		}
 		s := fromOldCommands(t)
 		before := snapshotBytes(t, s)

@@ -271,7 +271,7 @@ func checkHistory(t *testing.T, seed uint64, commands int) {
 			h.rewinds[p.Name] = p.Rewinds
 		}
 		c := h.command()
-		b, err := Encode(c)
+		b, err := encodeAsStored(c)
 		if err != nil {
 			t.Fatalf("command %d, %+v: %v", i, c, err)
 		}

@@ -21,20 +21,12 @@ type Mute struct {
 	All, Alarms     bool
 	By, Comment     string
 
-	// A mute that uses one of these fields is extended; see IsExtended.
 	Object        string
 	AtEndMonitors bool
-
-	// Release 0.7.0 does not have these fields; see needsListFormat.
-	Hosts hostname.List
+	Hosts         hostname.List
 	// Revision counts how often Until was moved to a later time.
 	Revision uint64
 }
-
-func (m Mute) needsListFormat() bool { return !m.Hosts.IsZero() || m.Revision > 0 }
-
-// IsExtended reports whether the mute uses a field that release 0.6.0 did not have.
-func (m Mute) IsExtended() bool { return m.Object != "" || m.AtEndMonitors }
 
 // Supersedes reports whether m's end replaces that of another copy of the same mute.
 func (m Mute) Supersedes(other Mute) bool {
@@ -147,21 +139,13 @@ func (f *codec) mute(x *Mute) {
 func (f *codec) setMute(x *SetMute) {
 	f.mute(&x.Mute)
 	f.time(&x.ForgetBefore)
-}
-
-func (f *codec) setExtendedMute(x *SetMute) {
-	f.setMute(x)
 	f.muteExtension(&x.Mute)
+	f.muteListFields(&x.Mute)
 }
 
 func (f *codec) muteExtension(x *Mute) {
 	f.string(&x.Object)
 	f.bool(&x.AtEndMonitors)
-}
-
-func (f *codec) setListMute(x *SetMute) {
-	f.setExtendedMute(x)
-	f.muteListFields(&x.Mute)
 }
 
 func (f *codec) muteListFields(x *Mute) {
@@ -181,13 +165,13 @@ const (
 )
 
 // storedMute codes a mute that is a whole part, or a whole record of a snapshot. Optional fields are
-// omitted while they are zero, so that release 0.7.0 can read the mute.
+// omitted while they are zero, as in the mutes that releases without them have stored.
 func (f *codec) storedMute(x *Mute) {
 	f.mute(x)
-	if f.optionalMark(muteExtensionMark, x.IsExtended()) {
+	if f.optionalMark(muteExtensionMark, x.Object != "" || x.AtEndMonitors) {
 		f.muteExtension(x)
 	}
-	if f.optionalMark(muteListMark, x.needsListFormat()) {
+	if f.optionalMark(muteListMark, !x.Hosts.IsZero() || x.Revision > 0) {
 		f.muteListFields(x)
 	}
 }

@@ -169,22 +169,6 @@ func TestAMuteWithTheFieldsOfALaterReleaseIsRecognised(t *testing.T) {
 	}
 }
 
-// Release 0.7.0 stops at a kind above its own, and at any bytes after the fields that it knows.
-func TestThePreviousReleaseCannotMisreadAListOfHosts(t *testing.T) {
-	plain := Mute{ID: "a", From: t0, Until: t0.Add(time.Hour), Alert: "Disk full"}
-	listed := plain
-	listed.Hosts = hostname.NewList("web01", "web02")
-	if KindOf(SetMute{Mute: plain}) > PreviousMaxKind || KindOf(SetMute{Mute: listed}) <= PreviousMaxKind {
-		t.Error("only the mute with a list may need a new kind of command")
-	}
-
-	known := appendEncoded(nil, &plain, (*codec).mute)
-	rest, hasKnownFields := bytes.CutPrefix(appendEncoded(nil, &listed, (*codec).storedMute), known)
-	if !hasKnownFields || len(rest) == 0 || rest[0] == muteExtensionMark {
-		t.Errorf("the stored mute continues with % x, want a mark that 0.7.0 does not know", rest)
-	}
-}
-
 func TestTheLargestMuteFitsIntoACommand(t *testing.T) {
 	host := strings.Repeat("h", hostname.MaxListBytes/hostname.MaxListed)
 	m := Mute{

@@ -239,11 +239,11 @@ type Accept struct {
 	Request    CloseRequest
 	MaxEntries int // 1 to MaxOutbox
 	MaxBytes   int // total size of the encoded requests; 1 to MaxOutboxBytes
-	// MergesEqual selects the earlier kind of this command, for which a request that equals the
-	// alert's newest pending request is a duplicate too. Stored logs contain that kind, and the
-	// previous release knows no other. Applying it in any other way would revive requests that other
-	// nodes never had.
-	MergesEqual bool
+
+	// mergesEqual is set for a command of an earlier release, for which a request that equals the
+	// alert's newest pending request is a duplicate too. Applying a stored log in any other way would
+	// revive requests that other nodes never had.
+	mergesEqual bool
 }
 
 // RequestOutcome is how a request ended.

@@ -32,7 +32,7 @@ func (o *outbox) accept(op *Accept) (Result, []Part) {
 	if id, known := o.findByIDOrKey(q); known {
 		return Result{ID: id}, nil
 	}
-	if op.MergesEqual {
+	if op.mergesEqual {
 		if last := o.newestFor(q.Alert); last != nil && last.hasSameEffect(q) {
 			return Result{ID: last.ID}, nil
 		}

@@ -16,10 +16,6 @@ func TestAnEqualRequestIsKept(t *testing.T) {
 // Release 0.7.0 settles only the first request. A second that stayed behind would close the alert
 // at some later time.
 func TestALogOfTheEarlierKindLeavesNoRequestBehind(t *testing.T) {
-	const kindInLogs = 12
-	if got := KindOf(merging(request(1))); got != kindInLogs {
-		t.Fatalf("got the kind %d, want %d", got, kindInLogs)
-	}
 	s := started(t)
 	mustMerge(t, s, named("close", 1), "close")
 	mustMerge(t, s, named("close again", 1), "close")
@@ -27,9 +23,18 @@ func TestALogOfTheEarlierKindLeavesNoRequestBehind(t *testing.T) {
 	mustWait(t, s)
 }
 
+// encodeAsStored is like Encode, but also writes the earlier kind of Accept, which has the same fields.
+func encodeAsStored(c Command) ([]byte, error) {
+	b, err := Encode(c)
+	if op, ok := c.Op.(Accept); ok && op.mergesEqual && err == nil {
+		b[1] = byte(kindOldAcceptMerging)
+	}
+	return b, err
+}
+
 func merging(q CloseRequest) Accept {
 	op := accept(q)
-	op.MergesEqual = true
+	op.mergesEqual = true
 	return op
 }
 

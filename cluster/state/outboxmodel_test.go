@@ -70,7 +70,7 @@ func (m *modelBox) accept(op Accept) error {
 		return nil
 	}
 	for _, w := range slices.Backward(m.waits) {
-		if w.Alert != q.Alert || !op.MergesEqual {
+		if w.Alert != q.Alert || !op.mergesEqual {
 			continue
 		}
 		if w.State == q.State && w.KeepState == q.KeepState && w.Comment == q.Comment && reflect.DeepEqual(w.Fields, q.Fields) {
@@ -180,7 +180,7 @@ func (h *history) outbox(at time.Time) Op {
 	}
 	switch n := h.IntN(10); {
 	case n < 6:
-		return Accept{Request: h.request(at), MaxEntries: entries, MaxBytes: bytes, MergesEqual: n < 2}
+		return Accept{Request: h.request(at), MaxEntries: entries, MaxBytes: bytes, mergesEqual: n < 2}
 	case n < 7:
 		op := Begin{}
 		for range h.IntN(8) {

@@ -41,7 +41,7 @@ func started(t testing.TB) *State {
 
 func apply(t testing.TB, s *State, term uint64, op Op) (Result, Parts) {
 	t.Helper()
-	b, err := Encode(Command{Token: tok(term), Op: op})
+	b, err := encodeAsStored(Command{Token: tok(term), Op: op})
 	if err != nil {
 		t.Fatalf("encode %T: %v", op, err)
 	}

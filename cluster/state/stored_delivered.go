@@ -10,8 +10,8 @@ import (
 // ShardCount is the number of shards in which a delivered map is stored.
 const ShardCount = 256
 
-// A delta and a shard begin with the empty lists of the format of 0.7.0. That release takes what
-// follows them for the data of a newer release, and stops instead of misreading it.
+// A delta and a shard begin with the empty lists of the format of 0.7.0. Only the bytes that follow
+// those lists tell the two formats apart.
 const (
 	deltaPrefix = "\x00\x00\x00\x00\x00"
 	shardPrefix = "\x00\x00\x00"

@@ -22,7 +22,7 @@ func validate(c Command) error {
 	case Commit:
 		return validateCommit(&op)
 	case obsolete:
-		return errors.New("only an earlier release has this command: upgrade the node that has sent it")
+		return errors.New("the command is obsolete")
 	case SetMute:
 		return validateMute(&op)
 	case SetConfig:

@@ -61,7 +61,7 @@ func awaitRestartTurn(ctx context.Context, t terminal, n *nodeClient) error {
 	announced := false
 	for {
 		status, err := fetchFreshStatus(ctx, n.Client)
-		effects, _ := findUpgradeEffects(ctx, n, status) // none if the node does not respond
+		effects, _ := findUpgradeEffects(ctx, n) // none if the node does not respond
 		if obstacle := cmp.Or(releaseObstacle(status.Members), firstBlockingEffect(effects)); obstacle != "" {
 			return errors.New("this node was not restarted: " + obstacle)
 		}

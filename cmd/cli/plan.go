@@ -14,9 +14,7 @@ import (
 // order may be sent, and the node's reason if the node would reject it.
 func (n *nodeClient) confirmPlan(ctx context.Context, t terminal, action string, order url.Values, question string) error {
 	plan, err := n.Plan(ctx, action, order)
-	if isNotFound(err) { // a node of the previous release, which still judges the order itself
-		fmt.Fprintln(t.err, "warning: this node cannot show what the command will do; is it older than this program?")
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 

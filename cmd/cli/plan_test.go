@@ -1,16 +1,11 @@
 package cli
 
 import (
-	"encoding/json"
-	"net/http"
-	"net/http/httptest"
 	"net/url"
-	"slices"
 	"strings"
 	"testing"
 
 	"scomconnector/api/client"
-	v1 "scomconnector/api/v1"
 	"scomconnector/test/freeport"
 )
 
@@ -37,25 +32,6 @@ func TestCommandsPrintTheNodesPlan(t *testing.T) {
 		out, errs, _ := typed("n\n", append(words(c.command), "--url", node)...)
 		if want := strings.Join(plan.Effects, "\n") + "\n"; !strings.Contains(out, want) {
 			t.Errorf("%s: got\n%s%s\nwant\n%s", c.command, out, errs, want)
-		}
-	}
-}
-
-func TestANodeWithoutPlansGetsOnlyAConfirmedOrder(t *testing.T) {
-	for answer, want := range map[string][]string{"n\n": nil, "y\n": {"/api/v1/cursors/rewind"}} {
-		var writes []string
-		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.Method == http.MethodGet {
-				http.NotFound(w, r)
-				return
-			}
-			writes = append(writes, r.URL.Path)
-			_ = json.NewEncoder(w).Encode(v1.Rewound{})
-		}))
-		_, errs, _ := typed(answer, "cursors", "rewind", "--to", "1h", "--url", node.URL)
-		node.Close()
-		if !slices.Equal(writes, want) || !strings.Contains(errs, "cannot show what the command will do") {
-			t.Errorf("after %q: got the writes %q and %q, want %q and a warning", answer, writes, errs, want)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"scomconnector/api/safety"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/cluster/peer"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/retry"
 )
@@ -26,10 +27,10 @@ func newUpgradeCommand() *cobra.Command {
 		Long: `Shows which node of a running cluster to upgrade next, so that alerts keep flowing: first the standby,
 then the witness, and last the leader, which fails over when it is stopped. It changes nothing. Run it on each
 node before you stop that node: it waits until the previous node has rejoined, caught up and got its vote.
-If an upgraded node leads early, the older nodes stop, and the command names them without waiting.
+If older nodes have stopped because they cannot follow an upgraded leader, it names them without waiting.
 
-Run it with the new program. It also says what will page or be refused at this site after the upgrade, and checks
-that this program can work beside the nodes' release. A node works only beside its own release and the one before.
+Run it with the new program. It also checks that this program accepts the settings in use, and can work beside
+the nodes' release. A node works only beside its own release and the one before.
 
 Exit code: 0 if a node may be stopped now, or none is left to upgrade; 1 if it is too early, the site needs a change
 first, or the version is not compatible.`,
@@ -42,7 +43,7 @@ func checkUpgrade(ctx context.Context, t terminal, n *nodeClient, _ string) erro
 	if err != nil {
 		return err
 	}
-	effects, err := findUpgradeEffects(ctx, n, status)
+	effects, err := findUpgradeEffects(ctx, n)
 	if err != nil {
 		return err
 	}
@@ -57,14 +58,11 @@ func checkUpgrade(ctx context.Context, t terminal, n *nodeClient, _ string) erro
 	return printOutcome(t, n.json, progress, progress.Wait == "", func() { progress.print(t, status) })
 }
 
-// The only other release that a node of this program works beside.
-const (
-	previousRelease           = "0.7.0"
-	previousReleaseCommitTime = "20270105034720" // in UTC
-)
+// previousReleaseCommitTime is the time of the commit of peer.PreviousRelease, in UTC.
+const previousReleaseCommitTime = "20270109084739"
 
-// refusedVersions matches the releases before previousRelease. The first ones name only a commit.
-var refusedVersions = regexp.MustCompile(`^(v?0\.[1-6]\.\d+|[0-9a-f]{7,})$`)
+// refusedVersions matches the releases before peer.PreviousRelease. The first ones name only a commit.
+var refusedVersions = regexp.MustCompile(`^(v?0\.[1-7]\.\d+|[0-9a-f]{7,})$`)
 
 // releaseObstacle returns why the members cannot be upgraded one by one, or "" if they can. A
 // single node never runs beside another release.
@@ -74,11 +72,11 @@ func releaseObstacle(members []v1.Member) string {
 		return ""
 	}
 	return fmt.Sprintf("%s runs %s, and %s refuses such a member: first upgrade every node to %s, "+
-		"or stop all nodes and upgrade them together", members[i].Node, members[i].Version, version, previousRelease)
+		"or stop all nodes and upgrade them together", members[i].Node, members[i].Version, version, peer.PreviousRelease)
 }
 
-// predatesPreviousRelease reports whether a version is known to be older than previousRelease. A
-// program that was built without a tag has its commit's time in its version; see builtVersion.
+// predatesPreviousRelease reports whether a version is known to be older than peer.PreviousRelease.
+// A program that was built without a tag has its commit's time in its version; see builtVersion.
 func predatesPreviousRelease(version string) bool {
 	if commitTime, isUntagged := strings.CutPrefix(version, "0.0.0~git"); isUntagged {
 		return commitTime < previousReleaseCommitTime
@@ -143,7 +141,7 @@ type upgradeProgress struct {
 	Leads bool `json:"leads"`
 	// Wait is the reason why no node may be stopped yet.
 	Wait string `json:"wait,omitempty"`
-	// Effects lists what will page or be refused after the upgrade.
+	// Effects lists what this program rejects or warns of in the settings.
 	Effects []upgradeEffect `json:"effects"`
 }
 

@@ -98,29 +98,29 @@ func TestNoNodeIsStoppedWhileTheClusterIsNotWhole(t *testing.T) {
 
 func TestOnlyThePreviousReleaseIsUpgradedNodeByNode(t *testing.T) {
 	for version, refused := range map[string]bool{
-		"0.6.0":                                true,
+		"0.7.0":                                true,
 		"7742a0b":                              true,
 		"v0.4.0":                               true,
-		"0.0.0~git20270104054111.c19557cb7ae2": true,
-		"0.0.0~git20270105034720.021ace871838": false,
-		"0.7.0":                                false,
+		"0.0.0~git20270105034720.021ace871838": true,
+		"0.0.0~git20270109084739.e5f953268f45": false,
+		"0.8.0":                                false,
 		"v0.10.0":                              false,
 		"dev":                                  false,
 		"":                                     false,
 	} {
-		got := releaseObstacle(trio("primary=0.7.0", "secondary="+version).Members)
-		if strings.Contains(got, "first upgrade every node to 0.7.0") != refused {
+		got := releaseObstacle(trio("primary=0.8.0", "secondary="+version).Members)
+		if strings.Contains(got, "first upgrade every node to 0.8.0") != refused {
 			t.Errorf("%q: got %q, want a refusal: %t", version, got, refused)
 		}
 	}
-	if got := releaseObstacle(trio("primary=0.6.0").Members); got != "" {
+	if got := releaseObstacle(trio("primary=0.7.0").Members); got != "" {
 		t.Errorf("a single node is refused: %s", got)
 	}
 }
 
 func TestAPackageRestartsNoNodeThatWouldRefuseItsMembers(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		status := trio("primary=0.6.0", "secondary=0.6.0")
+		status := trio("primary=0.7.0", "secondary=0.7.0")
 		for i := range status.Members {
 			status.Members[i].LastContact = status.Time.Add(time.Second)
 		}
@@ -129,7 +129,7 @@ func TestAPackageRestartsNoNodeThatWouldRefuseItsMembers(t *testing.T) {
 	defer node.Close()
 
 	err := awaitRestartTurn(t.Context(), terminal{out: io.Discard, err: io.Discard}, &nodeClient{Client: client.New(node.URL, "")})
-	if err == nil || !strings.Contains(err.Error(), "not restarted") || !strings.Contains(err.Error(), "0.7.0") {
+	if err == nil || !strings.Contains(err.Error(), "not restarted") || !strings.Contains(err.Error(), "0.8.0") {
 		t.Errorf("got %v, want a refusal that names the release to install", err)
 	}
 }

@@ -8,9 +8,6 @@ import (
 	"scomconnector/poller/kit/lists"
 )
 
-// ListensOnLoopback reports whether only this machine can reach the node's API.
-func (n *Node) ListensOnLoopback() bool { return isLoopback(n.ListenAddress) }
-
 // IsUnencrypted reports whether a request to the URL may cross a network unencrypted.
 func IsUnencrypted(link string) bool {
 	u, err := url.Parse(link)

@@ -60,7 +60,7 @@ func ClusterSchema() []byte {
 	defaults := ClusterDefaults()
 	s := objectSchema(defaults.table())
 	entry := s.Properties["Destinations"].Items
-	for _, inherited := range []string{"SendOwnChanges", "SendRepeatCounts", "MaxRequestsPerMinute", "SummariseAfter", RemindKey} {
+	for _, inherited := range []string{"SendOwnChanges", "SendRepeatCounts", "MaxRequestsPerMinute", "SummariseAfter", remindKey} {
 		entry.Properties[inherited].Default = nil // the default comes from the type or the shared key
 	}
 	for _, t := range types.All {

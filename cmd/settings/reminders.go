@@ -7,11 +7,11 @@ import (
 	"scomconnector/poller/syncback"
 )
 
-// RemindKey is the key that sets the interval of reminders, or turns them off with 0.
-const RemindKey = "RemindMinutes"
+// remindKey is the key that sets the interval of reminders, or turns them off with 0.
+const remindKey = "RemindMinutes"
 
 func (e *DestinationEntry) remindKey() key {
-	return durationKey(RemindKey, &e.RemindMinutes, time.Minute, 0, 24*time.Hour)
+	return durationKey(remindKey, &e.RemindMinutes, time.Minute, 0, 24*time.Hour)
 }
 
 func (c *Cluster) syncsAcknowledged() bool {

@@ -22,7 +22,7 @@ func TestRemindersAreOnUnlessTheyAreTurnedOff(t *testing.T) {
 		if got := interval(); got != want {
 			t.Errorf("%s without the key: got %v, want %v", typ, got, want)
 		}
-		entry.Set(RemindKey, "0")
+		entry.Set(remindKey, "0")
 		if got := interval(); got != 0 {
 			t.Errorf("%s with 0: got %v", typ, got)
 		}

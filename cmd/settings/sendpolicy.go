@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tailscale/hujson"
-
 	"scomconnector/poller/decide"
 )
 
@@ -56,7 +54,7 @@ func (e *DestinationEntry) checkSending(r *reader, path string) {
 	e.setsRepeats = r.isSet(path + ".SendRepeatCounts")
 	e.setsRequestRate = r.isSet(path + ".MaxRequestsPerMinute")
 	e.setsSummaries = r.isSet(path + ".SummariseAfter")
-	e.setsRemind = r.isSet(path + "." + RemindKey)
+	e.setsRemind = r.isSet(path + "." + remindKey)
 	if changes := e.changes(); changes != "all" && e.SendRepeatCounts {
 		r.warn(path+".SendRepeatCounts", "is not used, since Changes is %s", changes)
 	}
@@ -146,31 +144,6 @@ func (c *Cluster) describeFirstStart(d Destination) string {
 		return "all open alerts"
 	}
 	return "all open alerts and what changed in the last " + formatHours(c.InitialLookback)
-}
-
-// WithPagingDefaults returns c's text with the defaults of RemindMinutes, and of a pager's Changes,
-// written out. It also returns the keys that it has added, by destination.
-func (c *Cluster) WithPagingDefaults(text []byte) (explicit []byte, added map[string][]string) {
-	root, fault := ParseJSON(InUseName, text)
-	entries := arrayElements(objectMembers(&root)["Destinations"])
-	if fault != nil || len(entries) != len(c.Destinations) {
-		return text, nil
-	}
-
-	added = map[string][]string{}
-	for i, e := range c.Destinations {
-		add := func(key string, value hujson.Literal) {
-			ensureMember(entries[i], key).Value = value
-			added[e.Name] = append(added[e.Name], key)
-		}
-		if e.Changes == "" && e.isPager() && !e.traits(StreamAlerts).Closes.NoCloses {
-			add("Changes", hujson.String(string(e.changes())))
-		}
-		if interval := e.traits(StreamAlerts).Remind; interval > 0 && !e.setsRemind {
-			add(RemindKey, hujson.Int(int64(interval/time.Minute)))
-		}
-	}
-	return root.Pack(), added
 }
 
 func (e *DestinationEntry) isPager() bool { return e.traits(StreamAlerts).LifeCycle.IsPager() }

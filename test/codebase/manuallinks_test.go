@@ -12,9 +12,6 @@ import (
 )
 
 // linkSubjects has texts of each page that a release names, one for each subject that its messages promise there.
-//
-// Messages of 0.7.0 also refer to "the upgrade notes", without a path. That page is not promised:
-// the changelog has the upgrade steps, and 0.7.0 installs its own copy of the page.
 var linkSubjects = map[string][]string{
 	"alerts.md":            {"# Prometheus alerts"},
 	"api.md":               {"# Close an alert"},

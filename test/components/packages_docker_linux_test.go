@@ -36,7 +36,6 @@ func (s *fleet) upgraded(version string) {
 	others := slices.DeleteFunc(slices.Clone(s.nodes), func(node string) bool { return node == leader })
 	without := s.leaderless()
 	for _, node := range append(others, leader) {
-		s.addMissingTokens(node)
 		if said := s.installPackage(node, version); !strings.Contains(said, "Restarting scomconnector") {
 			s.t.Errorf("%s: the package says\n%s", node, said)
 		}
@@ -45,18 +44,6 @@ func (s *fleet) upgraded(version string) {
 	longest := without()
 	s.awaitDelivery()
 	rig.CheckDuration(s.t, "the longest time without a leader", longest, 2*time.Second)
-}
-
-// addMissingTokens follows the changelog on a node that has only the operator token. The test
-// itself sends no token, like Moogsoft's own moobot.
-func (s *fleet) addMissingTokens(node string) {
-	s.t.Helper()
-	keys := fmt.Sprintf(`"ReadTokenFile": "read-token", "CallbackTokenFile": "callback-token", "NoTokenFrom": [%q],`, s.gateway)
-	s.on(node, `cd /etc/scomconnector
-		if [ ! -e read-token ]; then
-			for file in read-token callback-token; do cp -p operator-token $file; echo "$file-0123456789abcdef" > $file; done
-			sed -i 's/"Auth": {/& `+keys+`/' node.json
-		fi`, "")
 }
 
 // From three fresh Debians to a pair with a witness that delivers, by copies of the folders that init writes. Then packages replace the
@@ -70,8 +57,8 @@ func TestAPairWithAWitnessFromPackages(t *testing.T) {
 		s.on(node, "! systemctl is-active scomconnector && ! systemctl start scomconnector", "") // no settings yet
 	}
 	s.on("scomc1", fmt.Sprintf(`scomconnector init --primary scomc1 --secondary scomc2 --witness scomw \
-		--scom %s --scom-user 'CONTOSO\svc-moogsoft' --lam %s --out nodes
-		(umask 077; tee nodes/primary/scom-password > nodes/secondary/scom-password)`, s.scomURL, s.lamURL), "simulated\n")
+		--scom %s --scom-user 'CONTOSO\svc-moogsoft' --lam %s --out nodes%s
+		(umask 077; tee nodes/primary/scom-password > nodes/secondary/scom-password)`, s.scomURL, s.lamURL, s.accessFlags()), "simulated\n")
 	for i, folder := range []string{"primary", "secondary", "witness"} {
 		s.carry("scomc1", "nodes/"+folder, s.nodes[i])
 		s.on(s.nodes[i], "mv -T "+folder+" /etc/scomconnector && systemctl start scomconnector", "")

@@ -65,7 +65,7 @@ func (d *debian) put(from, to string) {
 // versions of the packages that the tests make; the first has the program of the last release.
 // A package refuses to restart a node beside a version from before that release.
 const (
-	olderPackage = "0.0.0~git20270105034720." + rig.LastRelease + "0000"
+	olderPackage = "0.0.0~git20270109084739." + rig.LastRelease + "0000"
 	newerPackage = "0.0.0~git20990601000000.abcdef123456"
 )
 

@@ -36,7 +36,7 @@ var fieldChanges = []struct {
 }
 
 // The last release sends an alert. After the upgrade, this one sends a second alert that differs only in its id and times.
-func TestAnUpgradeOnlyAddsFieldsAndSendsNoOpenAlertAgain(t *testing.T) {
+func TestAnUpgradeOnlyAddsFieldsAndSendsNoOpenAlertAgain_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	r := &requestLog{bodies: map[string][]string{}}
 	server := httptest.NewServer(r)

@@ -76,7 +76,7 @@ func TestSettingsMeanWhatTheyMeantInTheLastRelease(t *testing.T) {
 	compareLines(t, meaningOf(t, ""), want)
 }
 
-func TestTheGoldenMeaningIsThatOfTheLastRelease(t *testing.T) {
+func TestTheGoldenMeaningIsThatOfTheLastRelease_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	got := meaningOf(t, rig.ReleasedProgram(t, rig.LastRelease))
 	if *keepMeaning {

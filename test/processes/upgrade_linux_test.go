@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"scomconnector/api/client"
+	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
@@ -30,11 +31,10 @@ func built(t testing.TB, version string) string {
 	return path
 }
 
-// inEachShape runs a long test on a pair, on a pair with a witness, on a pair on etcd, and on the
-// shapes in more. All nodes run the program of the given release.
-func inEachShape(t *testing.T, release string, test func(t *testing.T, p *rig.Testbed), more ...string) {
+// inShapes runs a long test on each shape of a cluster. All nodes run the program of the given release.
+func inShapes(t *testing.T, release string, test func(t *testing.T, p *rig.Testbed), shapes ...string) {
 	t.Parallel()
-	for _, shape := range append([]string{"pair", "witness", "etcd"}, more...) {
+	for _, shape := range shapes {
 		t.Run(shape, func(t *testing.T) { test(t, testbedOf(t, release, shape)) })
 	}
 }
@@ -62,145 +62,65 @@ func testbedOf(t *testing.T, release, shape string) *rig.Testbed {
 	return p
 }
 
-// A cluster is upgraded while alerts flow, in the order that upgrade-check names. Nothing is lost or
-// repeated, and close requests that wait for SCOM all the while are carried out.
 func TestARollingUpgradeIsNotNoticed(t *testing.T) {
-	inEachShape(t, rig.LastRelease, func(t *testing.T, p *rig.Testbed) {
-		newer := built(t, "v2.0.0")
-		kept := keepsakes(p, p.StartWithFlow())
-		closes := closesWait(p, 20)
-		since := time.Now()
-		roll(p, newer)
-		p.AwaitDeliveriesBy(p.AwaitAssembled())
-		checkGap(p, since, rig.MaxDeliveryGap)
-		closesDone(p, closes)
-		kept()
-		p.StopFlowAndVerify(0)
-	}, "claim")
+	upgradeNodeByNode(t, testbedOf(t, rig.LastRelease, "witness"))
 }
 
-// The operator upgrades the leader first. The older Secondary then leads, and tries to fail back.
-func TestAnUpgradedPrimaryLeavesTheLeadToTheOlderSecondary(t *testing.T) {
-	inEachShape(t, rig.LastRelease, func(t *testing.T, p *rig.Testbed) {
-		program := built(t, "v2.0.0")
-		primary := p.StartWithFlow()
-		secondary := p.Procs[1]
-		applyWith(p, primary, `"FailbackDelay": 1,`)
-		replaceProgram(p, primary.ID, program)
-		upgradedAt := time.Now()
-		rig.Await(t, "a failback has failed", time.Minute, func() bool {
-			return strings.Contains(string(p.ReadFile(filepath.Join(secondary.Dir, "log"))), "failover to the Primary failed")
-		})
-		p.AwaitDeliveriesBy(secondary)
-		if sent := p.Deliveries(upgradedAt, primary); len(sent) > 0 {
-			t.Errorf("the upgraded node has sent %v", sent)
-		}
-
-		for range p.Procs[1:] {
-			replaceProgram(p, upgradeCheck(p, program), program)
-		}
-		p.AwaitDeliveriesBy(p.AwaitAssembled())
-		p.StopFlowAndVerify(0)
-	})
+func TestARollingUpgradeOfAPairIsNotNoticed_Slow(t *testing.T) {
+	inShapes(t, rig.LastRelease, upgradeNodeByNode, "pair", "claim", "etcd")
 }
 
-// The leader of a pair crashes, and is upgraded before it returns. The older node has taken over, and
-// cannot read what only the upgraded node has. That node keeps it until the leader is upgraded too.
-func TestAnUpgradedNodeRejoinsOnceTheOlderLeaderIsUpgraded(t *testing.T) {
-	p := testbedOf(t, rig.LastRelease, "pair")
-	program := built(t, "v2.0.0")
-	crashed := p.StartWithFlow()
-	partner := p.Procs[1]
-	crashed.Kill()
-	p.AwaitDeliveriesBy(partner)
-
-	crashed.Executable = program
-	crashed.Start()
-	rig.Await(t, "the status advises the upgrade", time.Minute, func() bool {
-		s, err := crashed.Status()
-		return err == nil && strings.Contains(s.Verdict.Text+s.Verdict.Do, "upgrade the leader now")
-	})
-	p.AwaitDeliveriesBy(partner)
-
-	replaceProgram(p, partner.ID, program)
+// upgradeNodeByNode upgrades a cluster while alerts flow, in the order that upgrade-check names. Nothing
+// may be lost or repeated, and close requests that wait for SCOM all the while must be carried out.
+func upgradeNodeByNode(t *testing.T, p *rig.Testbed) {
+	newer := built(t, "v2.0.0")
+	kept := keepsakes(p, p.StartWithFlow())
+	closes := closesWait(p, 20)
+	since := time.Now()
+	roll(p, newer)
 	p.AwaitDeliveriesBy(p.AwaitAssembled())
-	p.StopFlowAndVerify(rig.BatchSize)
+	checkGap(p, since, rig.MaxDeliveryGap)
+	closesDone(p, closes)
+	kept()
+	p.StopFlowAndVerify(0)
 }
 
-// The last release leads an upgraded standby, and is then killed. The standby leads in the new format,
-// at which the other nodes stop until they are upgraded.
-func TestTheOlderLeaderFailsInTheMiddleOfAnUpgrade(t *testing.T) {
-	inEachShape(t, rig.LastRelease, func(t *testing.T, p *rig.Testbed) {
-		program := built(t, "v2.0.0")
+// The last release leads an upgraded standby, and is then killed. Both releases have the same format,
+// so each follows the other, and passes requests on to it.
+func TestEitherReleaseLeadsInTheMiddleOfAnUpgrade_Slow(t *testing.T) {
+	inShapes(t, rig.LastRelease, func(t *testing.T, p *rig.Testbed) {
 		older := p.Procs[0]
 		newer := p.Procs[1]
-		newer.Executable = program
-		p.StartWithFlow()
-		p.RunCommand("mute", "--host", "sql07", "--object", "Sales", "--for", "1h", "--yes", "--url", newer.URL)
-		if code, out := runCommand(newer, "mute", "--host", "a,b", "--alert", "Disk", "--for", "1h", "--yes"); code == 0 ||
-			!strings.Contains(out, "upgrade it first") {
-			t.Errorf("a list of hosts under the older leader: exit code %d\n%s", code, out)
+		newer.Executable = ""
+		applyWith(p, p.StartWithFlow(), `"Failback": "manual",`)
+		muteThrough := func(pr *rig.Process) {
+			for _, hosts := range []string{"sql07", "web01,web02"} {
+				p.RunCommand("mute", "--host", hosts, "--alert", "muted by "+pr.ID, "--for", "1h", "--yes", "--url", pr.URL)
+			}
 		}
-		const window = `"MuteWindows": [{"Days": "Sun", "Hours": "02:00-06:00", "TimeZone": "UTC", "Alert": "Disk", "Hosts": ["a"]}],`
-		if code, out := runCommand(newer, "config", "apply", fileWith(p, newer, window), "--yes"); code == 0 ||
-			!strings.Contains(out, "Hosts") {
-			t.Errorf("a window with Hosts under the older leader: exit code %d\n%s", code, out)
-		}
+		muteThrough(newer)
 		closes := closesWait(p, 10)
-		code, out := runCommand(newer, "cursors", "rewind", "alerts/default", "--to", "1m", "--yes")
-		if code == 0 || !strings.Contains(out, "upgrade it first") {
-			t.Errorf("a rewind under the older leader: exit code %d\n%s", code, out)
-		}
 
 		older.Kill()
-		killedAt := time.Now()
 		p.AwaitDeliveriesBy(newer)
 		older.Start()
-		leftBehind := slices.Delete(slices.Clone(p.Procs), 1, 2)
-		for _, pr := range leftBehind {
-			awaitStopAtNewFormat(p, pr)
-			pr.Start() // as its service manager does
-			awaitStopAtNewFormat(p, pr)
-		}
-		p.AwaitDeliveriesBy(newer)
+		agreed(p)
+		muteThrough(older)
 		closesDone(p, closes)
-		if sent := p.Deliveries(killedAt.Add(time.Second), older); len(sent) > 0 {
-			t.Errorf("the older node has sent %v", sent)
-		}
-		if s, err := newer.Status(); err != nil || !strings.Contains(s.Verdict.Text, "cannot follow this leader: upgrade it") {
-			t.Errorf("got the verdict %+v and the error %v, want the advice to upgrade", s.Verdict, err)
-		}
 
-		for _, pr := range leftBehind {
-			if next := upgradeCheck(p, program); next != pr.ID {
-				t.Errorf("upgrade-check names %q, want %s", next, pr.ID)
-			}
-			pr.Executable = program
-			pr.Start()
-		}
-		p.AwaitAssembled()
 		p.RunCommand("transfer", "--to", older.ID, "--yes", "--url", newer.URL)
 		p.AwaitDeliveriesBy(older)
-		if mutes, err := client.New(older.URL, "").Mutes(t.Context()); err != nil || len(mutes) != 1 {
-			t.Errorf("got the mutes %+v and the error %v, want one", mutes, err)
+		mutes, err := client.New(older.URL, "").Mutes(t.Context())
+		if err != nil || len(mutes) != 4 || slices.ContainsFunc(mutes, func(m v1.Mute) bool { return len(m.HostNames()) == 0 }) {
+			t.Errorf("got the mutes %+v and the error %v, want four with their hosts", mutes, err)
 		}
 		p.StopFlowAndVerify(rig.BatchSize)
-	}, "claim")
-}
-
-// awaitStopAtNewFormat waits until a process has ended by itself, and checks that its last lines name the cause.
-func awaitStopAtNewFormat(p *rig.Testbed, pr *rig.Process) {
-	p.T.Helper()
-	rig.Await(p.T, pr.ID+" stops", time.Minute, func() bool { return retry.IsClosed(pr.Done) })
-	log := string(p.ReadFile(filepath.Join(pr.Dir, "log")))
-	if end := log[max(0, len(log)-1000):]; pr.Err == nil || !strings.Contains(end, "upgrade this node") {
-		p.T.Errorf("%s has ended with %v, and its log with:\n%s", pr.ID, pr.Err, end)
-	}
+	}, "pair", "witness", "etcd")
 }
 
 // A single node has nobody to hand over to: alerts wait in SCOM while it is replaced. Its folder is
 // taken over whole, even after a kill.
-func TestTheFolderOfTheLastReleaseIsTakenOver(t *testing.T) {
+func TestTheFolderOfTheLastReleaseIsTakenOver_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: rig.FastSettings + `"SendOwnChanges": true,`})
 	node := p.Procs[0]

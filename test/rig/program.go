@@ -75,16 +75,16 @@ const SampleSettings = "../../cmd/setup/testdata/original.json"
 const (
 	// LastRelease is the commit of the previous release. Upgrades are tested from it, and speed is
 	// compared with it.
-	LastRelease = "021ace87"
+	LastRelease = "e5f95326"
 	// RefusedRelease is the commit of the release before LastRelease, which a node refuses as a
-	// member. Only the soak builds it.
-	RefusedRelease = "c19557cb"
+	// member. Only slow tests build it.
+	RefusedRelease = "021ace87"
 )
 
 // releaseVersions maps the commit of each release to the version that its Makefile gives it.
 var releaseVersions = map[string]string{
-	LastRelease:    "0.0.0~git20270105034720.021ace871838",
-	RefusedRelease: "0.0.0~git20270104054111.c19557cb7ae2",
+	LastRelease:    "0.0.0~git20270109084739.e5f953268f45",
+	RefusedRelease: "0.0.0~git20270105034720.021ace871838",
 }
 
 // UnoptimizedFlag makes "go build" compile this module's packages without optimizations, which

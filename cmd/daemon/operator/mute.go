@@ -30,9 +30,6 @@ func (a *Actions) Mute(ctx context.Context, o v1.MuteOrder, by string) (v1.Mute,
 	// The author is displayed on other nodes too.
 	by = strings.Replace(by, api.LocalOperator, "somebody on "+a.Node.NodeID, 1)
 	req := muteRequest{ID: newID()[:muteIDLength], Request: o, By: human.Clip(v1.OneLine(by), maxMuteAuthorBytes)}
-	if !o.Hosts.IsZero() {
-		return a.changeMute(ctx, listMuteCall, req)
-	}
 	return a.changeMute(ctx, muteCall, req)
 }
 

@@ -27,9 +27,8 @@ type mutePair struct {
 	leader  *rpc.Peers
 	standby *Actions
 
-	isLeaderOlder bool
-	lostAnswers   int   // so many answers of the leader do not arrive
-	refusal       error // of each proposal
+	lostAnswers int   // so many answers of the leader do not arrive
+	refusal     error // of each proposal
 }
 
 var pairMembers = []cluster.Member{{NodeID: "primary", Role: cluster.Primary}, {NodeID: "secondary", Role: cluster.Secondary}}
@@ -78,7 +77,7 @@ func (p *mutePair) Propose(_ context.Context, op state.Op) (state.Result, error)
 }
 
 func (p *mutePair) View() cluster.View {
-	return cluster.View{Leader: "primary", Leading: true, Members: []cluster.MemberView{{Member: pairMembers[0], IsOlder: p.isLeaderOlder}}}
+	return cluster.View{Leader: "primary", Leading: true, Members: []cluster.MemberView{{Member: pairMembers[0]}}}
 }
 
 func (p *mutePair) Request(ctx context.Context, _ string, request []byte) ([]byte, error) {
@@ -204,24 +203,6 @@ func TestAnOrderWithAnotherObjectOrEndIsNoRepeat(t *testing.T) {
 
 func muteOfList(hosts ...string) v1.MuteOrder {
 	return v1.MuteOrder{MuteSelection: v1.MuteSelection{Hosts: hostname.NewList(hosts...), Alert: "Disk is full"}, Seconds: 3600}
-}
-
-func TestAnOlderLeaderIsNeverSentAListOfHosts(t *testing.T) {
-	inMutePair(t, func(t *testing.T, p *mutePair) {
-		p.isLeaderOlder = true
-		_, muteErr := p.mute(muteOfList("web01", "web02"))
-		_, previewErr := p.standby.PreviewMute(t.Context(), muteOfList("web01", "web02"))
-		for _, err := range []error{muteErr, previewErr} {
-			if !strings.Contains(fmt.Sprint(err), "primary, runs an older version") {
-				t.Errorf("got %v, want a refusal that names the leader", err)
-			}
-		}
-
-		p.mustMute(muteOfHost("web01", time.Hour))
-		if all := p.state.Mutes(); len(all) != 1 {
-			t.Errorf("got %+v, want only the mute of one host", all)
-		}
-	})
 }
 
 func TestTheListsOfAllMutesHaveALimit(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"scomconnector/api"
@@ -22,18 +21,10 @@ const (
 	extendMuteCall  rpc.Call[muteRequest, muteResponse] = "prolong mute"
 	previewMuteCall rpc.Call[muteRequest, muteResponse] = "preview mute"
 
-	// A node of the previous release sends these calls for a mute with an object or AtEndMonitors.
-	extendedMuteCall        rpc.Call[muteRequest, muteResponse] = "extended mute"
-	previewExtendedMuteCall rpc.Call[muteRequest, muteResponse] = "preview extended mute"
-
-	// A mute with Hosts has its own calls, because the previous release would ignore that field, and
-	// mute every host.
+	// A node of the previous release sends these calls for a mute with Hosts.
 	listMuteCall        rpc.Call[muteRequest, muteResponse] = "list mute"
 	previewListMuteCall rpc.Call[muteRequest, muteResponse] = "preview list mute"
 )
-
-// newMuteCalls are the calls that the previous release does not serve.
-var newMuteCalls = []rpc.Call[muteRequest, muteResponse]{listMuteCall, previewListMuteCall, extendMuteCall}
 
 // muteRequest is idempotent, so it may be repeated, even to the next leader.
 type muteRequest struct {
@@ -139,16 +130,7 @@ func (a *Actions) callLeaderForMute(
 
 	mayBeDone := false
 	for {
-		view := a.View()
-		leader := view.Leader
-		isOlderLeader := func(m cluster.MemberView) bool { return m.NodeID == leader && m.IsOlder }
-		if slices.Contains(newMuteCalls, call) && slices.ContainsFunc(view.Members, isOlderLeader) {
-			return muteResponse{}, &api.HintedError{
-				Err:  fmt.Errorf("%w: the leader, %s, runs an older version, which cannot do that", api.ErrStalled, leader),
-				Hint: "upgrade it first; until then, a mute has one host, and cannot be extended",
-			}
-		}
-
+		leader := a.View().Leader
 		resp, err := call.RequestFromLeader(ctx, a.Peers, req)
 		rejection := cmp.Or(resp.Rejection, &muteRejection{})
 		switch {
@@ -166,8 +148,7 @@ func (a *Actions) callLeaderForMute(
 		if retry.Sleep(ctx, jobPollInterval) {
 			continue
 		}
-		isPreview := call == previewMuteCall || call == previewListMuteCall
-		if mayBeDone && !isPreview {
+		if mayBeDone && call != previewMuteCall {
 			return resp, &api.HintedError{
 				Err:  fmt.Errorf("%w: the leader has not confirmed it", api.ErrUnknownOutcome),
 				Hint: "see scomconnector mute list, or send the same request again at once: it is not done twice",

@@ -39,11 +39,7 @@ func (a *Actions) PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePrevi
 	}
 	ctx, cancel := context.WithTimeout(ctx, previewTimeout)
 	defer cancel()
-	call := previewMuteCall
-	if !o.Hosts.IsZero() {
-		call = previewListMuteCall
-	}
-	resp, err := a.callLeaderForMute(ctx, call, muteRequest{ID: newID(), Request: o})
+	resp, err := a.callLeaderForMute(ctx, previewMuteCall, muteRequest{ID: newID(), Request: o})
 	if err != nil {
 		return v1.MutePreview{}, err
 	}

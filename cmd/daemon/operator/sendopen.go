@@ -16,11 +16,7 @@ import (
 	"scomconnector/poller/pipeline"
 )
 
-const (
-	sendOpenCall rpc.Call[v1.OpenOrder, sendOpenResponse] = "send open"
-	// A node of the previous release sends sendEndedCall for an order with Ended.
-	sendEndedCall rpc.Call[v1.OpenOrder, sendOpenResponse] = "send ended"
-)
+const sendOpenCall rpc.Call[v1.OpenOrder, sendOpenResponse] = "send open"
 
 // sendOpenResponse is the leader's response to a request to send the open alerts.
 type sendOpenResponse struct {

@@ -29,8 +29,8 @@ const (
 // with many destinations the reasons of their Filters are far larger.
 //
 // The size of the titles follows titlesMarker. Together they have the form of a text of 11 bytes
-// that no entry uses, so releases up to 0.7.0 can read the block. Their own blocks have no such
-// header, and mix the titles with the other texts.
+// that no entry uses, which tells the block from those of releases up to 0.7.0. Their blocks have no
+// such header, and mix the titles with the other texts.
 const (
 	titlesMarker      = "\x0b\x00titles"
 	titlesHeaderBytes = len(titlesMarker) + 4
