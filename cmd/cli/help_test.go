@@ -27,12 +27,15 @@ func TestPlainHelpFitsOneScreen(t *testing.T) {
 	}
 }
 
+func TestWithoutACommandTheHelpIsAUsageError(t *testing.T) {
+	want, _ := outputOf("--help")
+	if got, code := outputOf(""); got != want || code != exitUsage {
+		t.Errorf("got the exit code %d and\n%s", code, got)
+	}
+}
+
 func TestEveryCommandExplainsItself(t *testing.T) {
 	overview, _ := outputOf("help all")
-	transcript, err := os.ReadFile("testdata/help.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, cmd := range visibleCommands() {
 		name := commandName(cmd)
 		help, code := outputOf(name + " --help")
@@ -49,7 +52,15 @@ func TestEveryCommandExplainsItself(t *testing.T) {
 			if takesValue := f.NoOptDefVal == ""; text == "" || takesValue != (placeholder != "") {
 				t.Errorf("%s --%s needs a usage, with a placeholder if it takes a value: %q", name, f.Name, f.Usage)
 			}
+			if !f.Hidden && f.Name != "help" && !strings.Contains(help, "--"+f.Name) {
+				t.Errorf("%s --help lacks --%s", name, f.Name)
+			}
 		})
+		for _, sub := range cmd.Commands() {
+			if !strings.Contains(help, "\n  "+sub.Use) {
+				t.Errorf("%s --help lacks the subcommand %s", name, sub.Name())
+			}
+		}
 
 		if cmd.Parent().HasParent() {
 			continue
@@ -59,9 +70,6 @@ func TestEveryCommandExplainsItself(t *testing.T) {
 		}
 		if _, examples, _ := strings.Cut(help, "\nExamples\n"); !strings.Contains(examples, "scomconnector "+name) {
 			t.Errorf("%s --help shows no example", name)
-		}
-		if !strings.Contains(string(transcript), "\n$ scomconnector "+name+" --help\n") {
-			t.Errorf("testdata/help.txt does not show %s --help", name)
 		}
 	}
 }

@@ -208,7 +208,7 @@ func TestRewordingChangesNoLevelAndNoLogCount(t *testing.T) {
 	}
 }
 
-// The table's texts are pinned one by one; this shows how they are put together.
+// The golden file shows how the table's texts are put together.
 func TestGoldenLog(t *testing.T) {
 	defer func(zone *time.Location) { time.Local = zone }(time.Local)
 	time.Local = time.UTC

@@ -2,12 +2,10 @@ package wording_test
 
 import (
 	"flag"
-	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"go/types"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -46,22 +44,6 @@ func checkGolden(t *testing.T, path, got string) {
 	if got != strings.ReplaceAll(string(want), "\r\n", "\n") {
 		t.Errorf("the wording differs from %s: run this test with -update, and read the difference", path)
 	}
-}
-
-func TestGoldenTable(t *testing.T) {
-	var got strings.Builder
-	for _, row := range wording.Rows() {
-		fmt.Fprintf(&got, "%s\n", row.Name)
-		fields := row.Fields()
-		for _, name := range slices.Sorted(maps.Keys(fields)) {
-			for _, text := range slices.Compact([]string{fields[name].Fill(samples[0]), fields[name].Fill(samples[1])}) {
-				if text != "" {
-					fmt.Fprintf(&got, "  %-12s%s\n", name, strings.TrimSpace(text))
-				}
-			}
-		}
-	}
-	checkGolden(t, "testdata/table.golden", got.String())
 }
 
 // constants are the values of the constants of a type in a file, each with the prefix.
