@@ -5,7 +5,7 @@ VERSION ?= $(shell git describe --tags --dirty 2>/dev/null || \
 REVISION ?= $(shell git rev-parse HEAD 2>/dev/null)
 LDFLAGS  = -s -w -X scomconnector/cmd/cli.linkedVersion=$(VERSION) -X scomconnector/cmd/cli.linkedRevision=$(REVISION)
 
-.PHONY: build demo test check ci soak bench figures pictures lint samples release scomsdk
+.PHONY: build demo test check ci full-check soak bench figures pictures lint samples release scomsdk
 
 # The program, and the licences that deploy/Dockerfile adds to it.
 build:
@@ -41,6 +41,10 @@ check:
 
 ci:
 	.ci/run
+
+# CI and the slow checks, as before a release. `make full-check PARTS="etcd wine"` runs only these; .ci/full-check lists the parts.
+full-check:
+	.ci/full-check $(PARTS)
 
 # The long tests at their full size, and the random tests with new seeds. `make soak FULL=no DURATION=1m SCHEDULES=100` is the short way.
 soak:

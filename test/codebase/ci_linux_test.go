@@ -54,6 +54,7 @@ func TestTheLastLinesOfCINameWhatFailed(t *testing.T) {
 		{`enqueue slow sleep 600; start_queue; required early ls absent; step later false`, "FAILED: slow (not finished), early", []string{"absent"}},
 		{`step a echo NOT CHECKED: x; step b true; step c echo NOT CHECKED: y`, "PASSED: 1 of 3 steps; NOT CHECKED: a, c", nil},
 		{`step a echo NOT CHECKED: x; step b false`, "FAILED: b; NOT CHECKED: a", nil},
+		{`budgets=([a]=2.5 ["b c"]=1); step a true; step "b c" true`, "PASSED: all 2 steps", []string{" 2.5\nb c ", " 3.5\n"}},
 		{`step a true; false`, "FAILED: ci itself, with exit status 1", nil},
 	} {
 		cmd := exec.Command("bash", "-c", `set -euo pipefail; . "$1"; `+c.script, "ci", steps)

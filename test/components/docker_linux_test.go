@@ -192,11 +192,8 @@ func TestContainersFailOver(t *testing.T) {
 	}
 }
 
-// needDocker has a switch of its own: not every machine that has the other components can run an engine. With it set, whatever the engine
-// refuses fails the test.
+// needDocker leaves a test to SCOMCONNECTOR_REAL=1, so that a plain "go test" starts no container.
 func needDocker(t testing.TB) {
 	t.Helper()
-	if os.Getenv("SCOMCONNECTOR_DOCKER") != "1" {
-		t.Skip("needs a Docker engine: set SCOMCONNECTOR_DOCKER=1")
-	}
+	rig.Require(t, rig.RequiresReal() && exec.Command("docker", "info").Run() == nil, "Docker engine")
 }

@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	seeds        = flag.Uint64("seeds", 4, "run the seeds from 1 to this one")
+	seeds        = flag.Uint64("seeds", defaultSeeds(), "run the seeds from 1 to this one")
 	oneSeed      = flag.Uint64("seed", 0, "run only this seed")
 	soak         = flag.Duration("soak", 0, "run new seeds for this long")
 	withSyncBack = flag.Bool("syncback", false, "draw only small sites with SyncBack")
@@ -25,6 +25,16 @@ var (
 	withPacks    = flag.Bool("packs", true, "filter by management pack if the seed is divisible by 3")
 	showLog      = flag.Bool("log", false, "print the nodes' log with a failure")
 )
+
+func defaultSeeds() uint64 {
+	switch {
+	case testmain.Race:
+		return 4 // the fourth has a history of storms
+	case testmain.RequiresReal():
+		return 16
+	}
+	return 1
+}
 
 func TestMain(m *testing.M) { os.Exit(testmain.Run(m)) }
 

@@ -43,22 +43,27 @@ func Require(t testing.TB) {
 	}
 }
 
-// RunEachVersion calls Require, and runs test as a subtest for each version. With the race detector
-// it runs only the newest, because the detector checks only the client's code, not etcd's.
+// versions returns the versions to test, with the newest last. That one takes minutes to build, so
+// it needs SCOMCONNECTOR_ETCD=newest, which the full check sets.
+func versions() []Version {
+	if os.Getenv("SCOMCONNECTOR_ETCD") == "newest" {
+		return []Version{Installed, newest}
+	}
+	return []Version{Installed}
+}
+
+// RunEachVersion calls Require, and runs test as a subtest for each version.
 func RunEachVersion(t *testing.T, test func(*testing.T, Version)) {
 	t.Helper()
-	if testmain.Race {
-		runVersions(t, test, newest)
-		return
-	}
-	runVersions(t, test, Installed, newest)
+	runVersions(t, test, versions()...)
 }
 
 // RunAnyVersion is like RunEachVersion, for a test that is more about the nodes than about etcd. It
-// runs only the newest version, except in "make soak".
+// runs only the last of the versions, except in "make soak".
 func RunAnyVersion(t *testing.T, test func(*testing.T, Version)) {
 	t.Helper()
-	runVersions(t, test, testmain.Size([]Version{newest}, []Version{Installed, newest})...)
+	all := versions()
+	runVersions(t, test, testmain.Size(all[len(all)-1:], all)...)
 }
 
 func runVersions(t *testing.T, test func(*testing.T, Version), versions ...Version) {

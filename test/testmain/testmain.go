@@ -39,7 +39,8 @@ func Size[N any](usual, full N) N {
 func RequiresReal() bool { return os.Getenv("SCOMCONNECTOR_REAL") == "1" }
 
 // SkipUnlessReal skips a long test unless RequiresReal, so that a plain "go test ./..." stays
-// short. It does not skip a test that was selected with -run or -bench.
+// short. It does not skip a test that was selected with -run or -bench. If the test's name ends in
+// _Slow, CI leaves it to "make full-check".
 func SkipUnlessReal(t testing.TB) {
 	t.Helper()
 	selected := flag.Lookup("test.run").Value.String() != "" || flag.Lookup("test.bench").Value.String() != ""
