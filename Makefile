@@ -61,7 +61,7 @@ bench:
 figures: BenchmarkIdle BenchmarkSteady BenchmarkLoadOnSCOM BenchmarkOpenAlerts BenchmarkTwoMillionChanges BenchmarkCommandsAndPages \
 	BenchmarkStorm bench BenchmarkLeaderLost BenchmarkEtcdLeaderKilled
 figures-syncback:
-	SCOMCONNECTOR_REAL=1 SCOMCONNECTOR_FULL=1 go test ./test/simulated -run '^TestSyncBackOnALargeAccount$$' -count 1 -v
+	SCOMCONNECTOR_REAL=1 SCOMCONNECTOR_FULL=1 go test ./test/simulated -run '^TestSyncBackOnALargeAccount' -count 1 -v
 
 BenchmarkThroughput BenchmarkEtcdThroughput: RUNS = 3
 BenchmarkOverload: BENCHFLAGS = -overload 5m

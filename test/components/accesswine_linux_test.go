@@ -55,7 +55,7 @@ func (w *wine) secondDrive() string {
 	return name
 }
 
-func TestAccessListsAndNamesUnderWine(t *testing.T) {
+func TestAccessListsAndNamesUnderWine_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	w := newWine(t)
 	w.build("scomconnector.exe", "scomconnector/cmd/scomconnector")

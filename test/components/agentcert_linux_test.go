@@ -12,7 +12,7 @@ import (
 
 // The installer of an agent's certificate, run by Windows' own command interpreter as Wine has it.
 // certutil, certreq and net are pretended; the registry is Wine's.
-func TestTheAgentsInstallerUnderWine(t *testing.T) {
+func TestTheAgentsInstallerUnderWine_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	w := newWine(t)
 	tools := filepath.Join(w.dir, "drive_c", "tools")

@@ -158,7 +158,7 @@ func (c *composed) awaitArrived(more int) (now tallied) {
 
 // The compose file comes up with one command; a container is killed, another is cut off its network: alerts flow on by
 // the node that is left, and none is missing in the end.
-func TestContainersFailOver(t *testing.T) {
+func TestContainersFailOver_Slow(t *testing.T) {
 	c := compose(t)
 	c.awaitLeader("primary")
 	c.awaitWhole("primary")

@@ -107,8 +107,8 @@ func TestEventsReachMoogsoftNextToAlerts(t *testing.T) {
 }
 
 // An EventFilter is tried as a Filter is, on what SCOM has. A destination that would fall silent is told by the exit code.
-func TestAnEventFilterIsTried(t *testing.T) {
-	rig.Parallel(t)
+func TestAnEventFilterIsTried_Slow(t *testing.T) {
+	rig.ParallelLong(t)
 	built := sdktest.Build(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: `"MinPollCycleTime": 0.5, "IsActiveEventPolling": true,`})
 	service := sdktest.Serve(t, p.Group)
@@ -147,8 +147,8 @@ func TestAnEventFilterIsTried(t *testing.T) {
 }
 
 // The leader dies while it sends events. None is lost, and at most one batch comes twice.
-func TestAFailoverAmongEventsLosesNone(t *testing.T) {
-	rig.Parallel(t)
+func TestAFailoverAmongEventsLosesNone_Slow(t *testing.T) {
+	rig.ParallelLong(t)
 	built := sdktest.Build(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{
 		Nodes: 3, NodeSettings: `"Timing": "relaxed",`, ClusterSettings: `"MinPollCycleTime": 0.5, "IsActiveEventPolling": true, "MaxBatchEvents": 200,`,
@@ -176,8 +176,8 @@ func TestAFailoverAmongEventsLosesNone(t *testing.T) {
 }
 
 // Azure has a table of its own for events, and a webhook gets the fields that it wants.
-func TestEventsReachOtherDestinations(t *testing.T) {
-	rig.Parallel(t)
+func TestEventsReachOtherDestinations_Slow(t *testing.T) {
+	rig.ParallelLong(t)
 	built := sdktest.Build(t)
 	cert, err := publishertest.SelfSigned(publishertest.LeafOptions{NotAfter: time.Now().AddDate(1, 0, 0)})
 	if err != nil {
@@ -225,8 +225,8 @@ func TestEventsReachOtherDestinations(t *testing.T) {
 }
 
 // A web console has no events: the page says so and what to do, and alerts are delivered as ever.
-func TestAWebConsoleWithoutEventsIsNamed(t *testing.T) {
-	rig.Parallel(t)
+func TestAWebConsoleWithoutEventsIsNamed_Slow(t *testing.T) {
+	rig.ParallelLong(t)
 	p := rig.NewTestbed(t,
 		rig.TestbedOptions{ClusterSettings: `"MinPollCycleTime": 0.5, "LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5, "IsActiveEventPolling": true,`})
 	p.Procs[0].Start()
@@ -246,8 +246,8 @@ func TestAWebConsoleWithoutEventsIsNamed(t *testing.T) {
 	arrives(p)
 }
 
-func TestEachDestinationGetsTheEventsOfItsGroups(t *testing.T) {
-	rig.Parallel(t)
+func TestEachDestinationGetsTheEventsOfItsGroups_Slow(t *testing.T) {
+	rig.ParallelLong(t)
 	const member, other = "11111111-0000-0000-0000-000000000001", "22222222-0000-0000-0000-000000000002"
 	built := sdktest.Build(t)
 	hook, err := publishertest.Listen("127.0.0.1:0", publishertest.Options{})

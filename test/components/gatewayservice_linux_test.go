@@ -12,7 +12,7 @@ import (
 
 // The gateway as a service of its own on a booted systemd, by the commands of the manual: it asks SCOM through its SDK from behind the
 // unit's hardening, comes back after a crash, says what is wrong with a key that it cannot read, and goes as it came.
-func TestAGatewayOnABootedSystemd(t *testing.T) {
+func TestAGatewayOnABootedSystemd_Slow(t *testing.T) {
 	m := bootMachine(t)
 	built := sdktest.Build(t)
 	m.do("mkdir -p /opt/scom /etc/scomconnector-gateway")

@@ -81,8 +81,8 @@ func followed(p *rig.Testbed, url string) {
 }
 
 // Behind HAProxy people meet the leader, also after it has changed; a close request is taken at any moment.
-func TestHAProxyFollowsTheLeader(t *testing.T) {
-	rig.Parallel(t)
+func TestHAProxyFollowsTheLeader_Slow(t *testing.T) {
+	rig.ParallelLong(t)
 	p := rig.NewTestbedFromInit(t)
 	var log logbuf.Buffer
 	front := haproxy(t, p, &log)

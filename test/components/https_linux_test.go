@@ -208,7 +208,7 @@ func (s *httpsSite) turnOnHTTPS(m *moogfarmd) {
 	}
 }
 
-func TestHTTPSAndTheReadTokenOutlastGrowthARestoreAndANewCA(t *testing.T) {
+func TestHTTPSAndTheReadTokenOutlastGrowthARestoreAndANewCA_Slow(t *testing.T) {
 	s := newHTTPSSite(t, "--primary", "localhost")
 	caFile := s.files[install.KindCACert].Path
 	m := load(t, string(s.ReadFile(s.files[install.KindMoobot].Path)))

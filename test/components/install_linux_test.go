@@ -95,7 +95,7 @@ func (s *fleet) checkWitnessHasNoSecret(machine string) {
 }
 
 // One command on each of three fresh machines, then the everyday changes and the loss of the leader's machine, while alerts flow.
-func TestThreeNodesAreInstalledChangedAndRebuilt(t *testing.T) {
+func TestThreeNodesAreInstalledChangedAndRebuilt_Slow(t *testing.T) {
 	s, files := newInstallation(t, "--secondary scomc2 --witness scomw", "scomc1", "scomc2", "scomw")
 	for _, name := range []string{"secondary.join", "witness.join"} {
 		s.carry("scomc1", files[name].Path, files[name].Host)
@@ -178,7 +178,7 @@ func (s *fleet) follow(machine, printed string) map[string]string {
 
 // One node grows to three by the printed steps. Nothing is sent again, and all nodes have the first one's settings and tokens,
 // except that the witness has its own operator token.
-func TestOneNodeGrowsToThree(t *testing.T) {
+func TestOneNodeGrowsToThree_Slow(t *testing.T) {
 	s, files := newInstallation(t, "", "scomc1", "scomc2", "scomw")
 	moobot := s.on("scomc1", "cat "+files["AlertMgr.js"].Path, "")
 	s.on("scomc1", `scomconnector config show | sed 's|^{|{ "MaxBatchEvents": 49,|' > new.json && scomconnector config apply new.json --yes`, "")

@@ -16,7 +16,7 @@ import (
 )
 
 // One command installs the Windows service, also after a wrong password, and one rebuilds it from a backup.
-func TestANodeIsInstalledAndRebuiltUnderWine(t *testing.T) {
+func TestANodeIsInstalledAndRebuiltUnderWine_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	const program = `C:\scomconnector.exe`
 	w := newWine(t)

@@ -187,7 +187,8 @@ func TestMoobotDoesNotRetryATicketThatWasReplaced(t *testing.T) {
 }
 
 // Moogfarmd's engine is Rhino, where values from Java are objects and threads are real.
-func TestRealRhinoRunsTheMoobotInBothMoolets(t *testing.T) {
+func TestRealRhinoRunsTheMoobotInBothMoolets_Slow(t *testing.T) {
+	rig.ParallelLong(t)
 	rhino, err := exec.LookPath("rhino")
 	rig.Require(t, err == nil, "rhino")
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)

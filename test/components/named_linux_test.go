@@ -12,7 +12,7 @@ import (
 )
 
 // Two connectors on one machine have their own folders, services and ports. The package upgrades, stops and purges both.
-func TestThePackageServesTwoConnectorsOnOneMachine(t *testing.T) {
+func TestThePackageServesTwoConnectorsOnOneMachine_Slow(t *testing.T) {
 	needDocker(t)
 	rig.ParallelLong(t)
 	const machine = "scomc1"

@@ -48,7 +48,7 @@ func (s *fleet) upgraded(version string) {
 
 // From three fresh Debians to a pair with a witness that delivers, by copies of the folders that init writes. Then packages replace the
 // last release's program while alerts flow.
-func TestAPairWithAWitnessFromPackages(t *testing.T) {
+func TestAPairWithAWitnessFromPackages_Slow(t *testing.T) {
 	needDocker(t)
 	rig.ParallelLong(t)
 	s := newFleet(t, "scomc1", "scomc2", "scomw")

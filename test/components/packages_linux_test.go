@@ -102,7 +102,7 @@ var packing sync.Mutex // guards the building of packages
 const aNode = `init --primary localhost --scom scom.invalid --scom-user 'CONTOSO\svc' --lam https://lam.invalid/events/scom --out nodes`
 
 // A package is installed, upgraded from the last release's program, removed and purged. Settings and data survive all but the last.
-func TestTheDebIsInstalledUpgradedRemovedAndPurged(t *testing.T) {
+func TestTheDebIsInstalledUpgradedRemovedAndPurged_Slow(t *testing.T) {
 	d := newDebian(t)
 	d.put(packed(t, olderPackage, "deb"), "root/older.deb")
 	d.put(packed(t, newerPackage, "deb"), "root/newer.deb")
@@ -138,7 +138,7 @@ func TestTheDebIsInstalledUpgradedRemovedAndPurged(t *testing.T) {
 }
 
 // What `service install` of the last release has set up goes on with the package's program, as the same account on the same folders.
-func TestTheDebTakesOverWhatServiceInstallWrote(t *testing.T) {
+func TestTheDebTakesOverWhatServiceInstallWrote_Slow(t *testing.T) {
 	d := newDebian(t)
 	d.put(packed(t, newerPackage, "deb"), "root/newer.deb")
 	d.put(rig.ReleasedProgram(t, rig.LastRelease), "root/scomconnector")
@@ -169,7 +169,7 @@ func TestTheDebTakesOverWhatServiceInstallWrote(t *testing.T) {
 }
 
 // rpm itself installs, upgrades and removes the package, in a root of its own.
-func TestTheRPMIsInstalledUpgradedAndRemoved(t *testing.T) {
+func TestTheRPMIsInstalledUpgradedAndRemoved_Slow(t *testing.T) {
 	_, err := exec.LookPath("rpm")
 	rig.Require(t, err == nil, "rpm")
 	d := newDebian(t)

@@ -27,7 +27,7 @@ func (w *wine) msiOf(name, src, epoch string, flags ...string) (msi string) {
 // The msi, by Wine's installer and service manager: nothing starts before there are settings; then the service delivers, goes on doing so
 // through upgrades from the last release and from this version, and leaves its settings behind when the package is removed. So does a
 // gateway that runs the same program.
-func TestTheMSIUnderWine(t *testing.T) {
+func TestTheMSIUnderWine_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	for _, tool := range []string{"wixl", "msibuild"} {
 		_, err := exec.LookPath(tool)
@@ -140,7 +140,7 @@ func TestTheMSIUnderWine(t *testing.T) {
 }
 
 // Windows ignores case in a service's name, so that of Moogsoft's connector can be the same as the node's.
-func TestAForeignServiceIsLeftAloneUnderWine(t *testing.T) {
+func TestAForeignServiceIsLeftAloneUnderWine_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	w := newWine(t)
 	w.build("scomconnector.exe", "scomconnector/cmd/scomconnector")

@@ -56,7 +56,7 @@ func makeLeader(pr *rig.Process) {
 // One open page of a real node lives through an operator's night: it follows what happens without being loaded again, keeps what
 // is focused and unfolded, has maintenance and a hand-over done by click, with and without JavaScript, follows a fail-over, and says that
 // its node is gone when it is.
-func TestThePageLives(t *testing.T) {
+func TestThePageLives_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	b := browser.New(t)
 	p := operated(t)

@@ -13,7 +13,7 @@ import (
 
 // What became of an alert, and how the night went, in a real browser: a hostile name stays text, nothing is wider than a
 // telephone, and an alert that is held back is sent with a click.
-func TestTheAnswerInARealBrowser(t *testing.T) {
+func TestTheAnswerInARealBrowser_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	b := browser.New(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: `"MinPollCycleTime": 0.5, "Filter": "priority != 'Low'",`})

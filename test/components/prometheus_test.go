@@ -244,7 +244,7 @@ var silent = []string{"Certificates expire in", "Failovers", "Usable endpoints",
 
 // A real Prometheus scrapes two nodes and the witness: all are up, no series is missing, each panel of the dashboard shows
 // something, and nothing fires. Then the LAM breaks, and a machine; the alerts say so, and stop when all is well again.
-func TestPrometheusSeesWhatHappens(t *testing.T) {
+func TestPrometheusSeesWhatHappens_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{Nodes: 3, ClusterSettings: `"MinPollCycleTime": 0.5, "LowerTimeoutBound": 0.5, "UpperTimeoutBound": 1,`})
 	for _, pr := range p.Procs {

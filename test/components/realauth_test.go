@@ -165,7 +165,7 @@ func TestRealWindowsAuthentication(t *testing.T) {
 }
 
 // A connection may end at any time: by itself after some requests, or when nothing was asked for a while.
-func TestRealConnectionsDropped(t *testing.T) {
+func TestRealConnectionsDropped_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	// As short as can be without ending in the middle of a log-on on a machine that is busy.
 	w := newIIS(t, "10h", "MaxKeepAliveRequests 5\nKeepAliveTimeout 250ms")
@@ -193,7 +193,7 @@ func TestRealConnectionsDropped(t *testing.T) {
 }
 
 // Where every third connection ends in the middle of the log-on, each poll is good, and no log-on is a bad one.
-func TestRealConnectionsDroppedInTheMiddleOfTheLogOn(t *testing.T) {
+func TestRealConnectionsDroppedInTheMiddleOfTheLogOn_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	w := newIIS(t, "10h", "MaxKeepAliveRequests 5")
 	c := w.windows("ntlm", false)
@@ -291,7 +291,7 @@ func TestRealWrongPassword(t *testing.T) {
 }
 
 // Tickets end, and are renewed before. Their time here is the shortest in which that shows: the rule is a share of it.
-func TestRealTicketsAreRenewed(t *testing.T) {
+func TestRealTicketsAreRenewed_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	w := newIIS(t, "3s", "")
 	client := w.client(w.kerberos("krb", false))
@@ -313,7 +313,7 @@ func TestRealTicketsAreRenewed(t *testing.T) {
 
 // A whole node with Kerberos against real servers: a wrong password is told in plain words, and
 // ends with the corrected settings.
-func TestRealNodeWithKerberos(t *testing.T) {
+func TestRealNodeWithKerberos_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	w := newIIS(t, "10h", "")
 	p := rig.NewTestbed(t, rig.TestbedOptions{})

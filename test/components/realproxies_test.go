@@ -95,7 +95,7 @@ next:
 
 // A node that reaches SCOM and the LAM only through a real squid with a password, both over TLS, and the LAM behind a real nginx
 // with its own limit of a body and client certificates: what is too large for it is halved, and all of it arrives.
-func TestRealNginxAndSquid(t *testing.T) {
+func TestRealNginxAndSquid_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	b := newBench(t)
 	b.needs("nginx", "squid")

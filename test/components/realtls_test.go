@@ -35,7 +35,7 @@ SSLVerifyClient optional
 </LocationMatch>`
 
 // Windows authentication has connections of its own, each of which is logged on after the renegotiation.
-func TestRealRenegotiationWithWindowsAuthentication(t *testing.T) {
+func TestRealRenegotiationWithWindowsAuthentication_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	w := newIIS(t, "10h", asIIS)
 	for name, c := range map[string]scom.Console{"NTLM": w.windows("ntlm", true), "Kerberos": w.kerberos("krb", true)} {
@@ -95,7 +95,7 @@ func renegotiates(lines string) string {
 
 // A whole node whose console, LAM and webhooks all ask for a certificate by renegotiating. The first batch is larger than what
 // Apache, like IIS, holds while it renegotiates.
-func TestRealRenegotiation(t *testing.T) {
+func TestRealRenegotiation_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: `"LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5, "Destinations": [],`})
 	f := newFronts(p, newBench(t), map[string]string{

@@ -34,7 +34,7 @@ func release(t *testing.T, src, targets string, flags ...string) (dist string) {
 }
 
 // The same sources in two folders make archives of the same bytes, and these hold what an operator needs.
-func TestReleasesAreReproducible(t *testing.T) {
+func TestReleasesAreReproducible_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	elsewhere := filepath.Join(t.TempDir(), "some other", "place")
 	tracked, err := exec.Command("git", "-C", "../..", "ls-files", "-z", "--cached", "--others", "--exclude-standard").Output()

@@ -13,7 +13,7 @@ import (
 )
 
 // A single node moves away from a machine that has a second connector. The old machine is upgraded, uninstalled as advised, and used again.
-func TestARetiredServiceIdlesBesideAnotherConnector(t *testing.T) {
+func TestARetiredServiceIdlesBesideAnotherConnector_Slow(t *testing.T) {
 	const old, next = "scomc1", "scomc2"
 	s, _ := newInstallation(t, "", old, next)
 	emea, emeaURL := s.newSCOM(scomtest.Options{Name: "EMEA-MG", Seed: 2})

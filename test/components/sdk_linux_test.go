@@ -75,8 +75,8 @@ func TestANodeAsksSCOMThroughItsSDK(t *testing.T) {
 }
 
 // A site whose SCOM is slow to log on to, whose names are German, and one of whose agents does not carry out a reset.
-func TestASlowSCOMBehindAGateway(t *testing.T) {
-	rig.Parallel(t)
+func TestASlowSCOMBehindAGateway_Slow(t *testing.T) {
+	rig.ParallelLong(t)
 	built := sdktest.Build(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{
 		ClusterSettings: `"MinPollCycleTime": 0.5, "SdkLanguage": "deu", "CloseUnhealthyMonitor": "reset", "Filter": "name == 'Datenträger ist voll'",`,
@@ -113,8 +113,8 @@ func TestASlowSCOMBehindAGateway(t *testing.T) {
 
 // Two nodes without an SDK, and a web console that fails: the gateway takes its place, and gives it back. The gateway is killed with all
 // that it has open, and started again; the leader is killed. Nothing is lost.
-func TestAPairGoesOnThroughAGateway(t *testing.T) {
-	rig.Parallel(t)
+func TestAPairGoesOnThroughAGateway_Slow(t *testing.T) {
+	rig.ParallelLong(t)
 	built := sdktest.Build(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{
 		Nodes: 3, ClusterSettings: `"MinPollCycleTime": 0.5, "LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5,`,
@@ -156,8 +156,8 @@ func TestAPairGoesOnThroughAGateway(t *testing.T) {
 }
 
 // The Primary has no SDK: it says what is missing, and the node that has one leads.
-func TestANodeWithoutTheSDKHandsOver(t *testing.T) {
-	rig.Parallel(t)
+func TestANodeWithoutTheSDKHandsOver_Slow(t *testing.T) {
+	rig.ParallelLong(t)
 	built := sdktest.Build(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{
 		Nodes:           3,

@@ -24,7 +24,7 @@ func behindGateway(p *rig.Testbed, built sdktest.Installation, service *sdktest.
 }
 
 // SCOM 2016 closes the alert of an unhealthy monitor, so nothing but its version asks for the reset.
-func TestAMonitorOfSCOM2016IsResetBeforeItsAlertIsClosed(t *testing.T) {
+func TestAMonitorOfSCOM2016IsResetBeforeItsAlertIsClosed_Slow(t *testing.T) {
 	for _, way := range []string{"own SDK", "gateway", "gateway of the last release"} {
 		t.Run(way, func(t *testing.T) {
 			rig.ParallelLong(t)

@@ -59,7 +59,7 @@ func (w *wine) console(built sdktest.Installation) {
 
 // Everything that only a Windows with SCOM's console can do: agents without a gateway, the gateway as a service, and a node that logs on
 // with the service's own account. All of it finds the SDK by itself.
-func TestSCOMsSDKUnderWine(t *testing.T) {
+func TestSCOMsSDKUnderWine_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	built := sdktest.Build(t)
 	w := newWine(t)

@@ -161,7 +161,7 @@ func (m *booted) awaitServing(before string) (pid string) {
 
 // On a machine that systemd has booted the service is installed as the runbook says, comes back whatever ends it, and when the machine is
 // booted again; it may write only to its own folder; a file of root's is an error with its cure; and it goes as it came.
-func TestAServiceOnABootedSystemd(t *testing.T) {
+func TestAServiceOnABootedSystemd_Slow(t *testing.T) {
 	m := bootMachine(t)
 	m.do(`./scomconnector init --primary localhost --scom scom.invalid --scom-user 'CONTOSO\svc' --lam https://lam.invalid/events/scom --out /root/nodes`)
 	m.do("cp -r /root/nodes/primary /etc/scomconnector && echo secret > /etc/scomconnector/scom-password && chmod 600 /etc/scomconnector/scom-password")

@@ -61,7 +61,7 @@ func namedConnector(t *testing.T, name string, port int, lam *publishertest.Rece
 }
 
 // SCOM 2019 names no management group, so both are named after the same host: nothing in an alert but its address tells them apart.
-func TestTwoConnectorsBehindOneMoobot(t *testing.T) {
+func TestTwoConnectorsBehindOneMoobot_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	lam, ln, port := publishertest.New(publishertest.Options{}), rig.Listen(t), freePorts(t, 12)
 	lam.Serve(ln)

@@ -174,7 +174,7 @@ func forwarder(name, function, to string) []byte {
 }
 
 // The Windows program as a service, held by a service manager: it serves once it says so, delivers, and stops in good order.
-func TestTheWindowsServiceUnderWine(t *testing.T) {
+func TestTheWindowsServiceUnderWine_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	w := newWine(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: rig.FastSettings})
@@ -213,7 +213,7 @@ func TestTheWindowsServiceUnderWine(t *testing.T) {
 	}
 }
 
-func TestQueuedRestartsUnderWine(t *testing.T) {
+func TestQueuedRestartsUnderWine_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	newWine(t).passes("deploy/service", "Restart")
 }
