@@ -26,7 +26,7 @@ scomsdk:
 
 # The README's two pictures, taken from the demo; needs Chromium.
 pictures:
-	SCOMCONNECTOR_REAL=1 go test ./test/processes -count 1 -run '^TestTheDemosPageInABrowser$$' -readme-pictures "$(CURDIR)/docs/images"
+	SCOMCONNECTOR_REAL=1 go test ./test/processes -count 1 -run '^TestTheDemosPageInABrowser' -readme-pictures "$(CURDIR)/docs/images"
 
 demo:
 	go run ./cmd/scomconnector demo

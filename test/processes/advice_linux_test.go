@@ -101,7 +101,7 @@ var etcdStates = []etcdState{
 }
 
 // The same as TestFollowingTheAdviceEndsWithALeader, on an etcd.
-func TestFollowingTheAdviceOnAnEtcdEndsWithALeader(t *testing.T) {
+func TestFollowingTheAdviceOnAnEtcdEndsWithALeader_Slow(t *testing.T) {
 	etcdrig.Require(t)
 	t.Parallel()
 	for _, state := range etcdStates {

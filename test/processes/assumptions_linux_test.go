@@ -54,15 +54,11 @@ func needsItsOwnSite(name string) bool {
 		slices.ContainsFunc(consoleLimits, func(l consoleLimit) bool { return slices.Contains(slices.Concat(l.needs...), name) })
 }
 
-func TestANodeDeliversOrNamesTheCureWhicheverAssumptionIsWrong(t *testing.T) {
+func TestANodeDeliversOrNamesTheCureWhicheverAssumptionIsWrong_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
-	run := func(name string, always bool, wrong ...scomtest.Alternative) {
-		t.Run(name, func(t *testing.T) {
-			if !always && !rig.RequiresReal() {
-				t.Skip("takes long: set SCOMCONNECTOR_REAL=1")
-			}
-			tryConsole(t, wrong)
-		})
+	run := func(name string, wrong ...scomtest.Alternative) {
+		t.Run(name, func(t *testing.T) { tryConsole(t, wrong) })
 	}
 	// Each site takes seconds, so the alternatives that a node copes with share a few, with one of each assumption. `make soak` tries each alone.
 	var shared [][]scomtest.Alternative
@@ -70,7 +66,7 @@ func TestANodeDeliversOrNamesTheCureWhicheverAssumptionIsWrong(t *testing.T) {
 		site := 0
 		for _, one := range a.Alternatives {
 			if testmain.IsFullSize() || needsItsOwnSite(one.Name) {
-				run(one.Name, one.Name == "utc columns for display" || one.Name == "no form of dates", one)
+				run(one.Name, one)
 				continue
 			}
 			if site == len(shared) {
@@ -81,7 +77,7 @@ func TestANodeDeliversOrNamesTheCureWhicheverAssumptionIsWrong(t *testing.T) {
 		}
 	}
 	for site, wrong := range shared {
-		run(fmt.Sprint("shared=", site), false, wrong...)
+		run(fmt.Sprint("shared=", site), wrong...)
 	}
 	for seed := range *combinations {
 		random := rand.New(rand.NewPCG(seed, 0))
@@ -94,7 +90,7 @@ func TestANodeDeliversOrNamesTheCureWhicheverAssumptionIsWrong(t *testing.T) {
 				wrong = append(wrong, one)
 			}
 		}
-		run(fmt.Sprint("seed=", seed), false, wrong...)
+		run(fmt.Sprint("seed=", seed), wrong...)
 	}
 }
 

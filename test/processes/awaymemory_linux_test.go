@@ -13,7 +13,7 @@ import (
 
 // A day's alerts come and go while a destination is away: the others have them at once, nothing is kept in memory for the one that is
 // away, and it gets all of them afterwards. TestADestinationAwayForADay has a whole day's time for the rest.
-func TestNoMemoryIsKeptForADestinationThatIsAway(t *testing.T) {
+func TestNoMemoryIsKeptForADestinationThatIsAway_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	rounds, alerts := 8, rig.ScaledSize(5000)
 	address := freeport.Reserve(t)

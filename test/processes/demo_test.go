@@ -22,6 +22,7 @@ import (
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // show is one run of `scomconnector demo`, read as a person reads it: standard output and error together.
@@ -225,7 +226,7 @@ func fetch(t *testing.T, url string) (int, string) {
 
 // Ctrl-C in the first second, while nothing leads yet, is an end in good order, too.
 func TestDemoEndsCleanlyBeforeItHasBegun(t *testing.T) {
-	rig.Parallel(t)
+	rig.ParallelLong(t)
 	skipWithoutSignals(t)
 	s := demo(t)
 	s.await("first line", 10*time.Second, regexp.MustCompile("Starting"))
@@ -233,7 +234,8 @@ func TestDemoEndsCleanlyBeforeItHasBegun(t *testing.T) {
 }
 
 // With the usual port taken it takes a free one. The port is taken by this test or by another program.
-func TestTwoDemosAtOnce(t *testing.T) { // not parallel: other demos take and free the usual port
+func TestTwoDemosAtOnce_Slow(t *testing.T) { // not parallel: other demos take and free the usual port
+	testmain.SkipUnlessReal(t)
 	skipWithoutSignals(t)
 	const usual = "127.0.0.1:8085"
 	if ln, err := net.Listen("tcp", usual); err == nil {
@@ -258,7 +260,7 @@ func TestTwoDemosAtOnce(t *testing.T) { // not parallel: other demos take and fr
 }
 
 // With all its flags the demo leaves its address on a screen of 24 lines.
-func TestDemoDrainsAStormAndFitsAScreen(t *testing.T) {
+func TestDemoDrainsAStormAndFitsAScreen_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	skipWithoutSignals(t)
 	s := steadyDemo(t, "--storm", "2000", "--azure", "--fault", "alert")
@@ -279,7 +281,7 @@ func TestDemoDrainsAStormAndFitsAScreen(t *testing.T) {
 }
 
 // The command that the README shows works from the sources.
-func TestGoRunDemo(t *testing.T) {
+func TestGoRunDemo_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	gotool, err := exec.LookPath("go")
 	if err != nil {
@@ -301,8 +303,8 @@ func TestGoRunDemo(t *testing.T) {
 }
 
 // As with demo --azure | head: nobody reads any more, so it ends, and takes its files away.
-func TestADemoThatNobodyReadsEndsWithoutATrace(t *testing.T) {
-	rig.Parallel(t)
+func TestADemoThatNobodyReadsEndsWithoutATrace_Slow(t *testing.T) {
+	rig.ParallelLong(t)
 	bin, err := rig.Program()
 	if err != nil {
 		t.Fatal(err)

@@ -122,7 +122,7 @@ func renewStormPicture(b *browser.Browser, receivingURL string) {
 	b.Screenshot(filepath.Join(*readmePictures, "storm.png"), browser.Laptop.Width, 400)
 }
 
-func TestTheDemosPageInABrowser(t *testing.T) {
+func TestTheDemosPageInABrowser_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	skipWithoutSignals(t)
 	b := browser.New(t)

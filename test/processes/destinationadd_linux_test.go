@@ -49,8 +49,8 @@ func addAtTerminal(t *testing.T, nodeFile, args string, dialogue ...string) stri
 	return screen
 }
 
-func TestDestinationAddGuidesAPersonAtATerminal(t *testing.T) {
-	rig.Parallel(t)
+func TestDestinationAddGuidesAPersonAtATerminal_Slow(t *testing.T) {
+	rig.ParallelLong(t)
 	const key = "simulatedRoutingKey0123456789abc"
 	serve := func(l *publishertest.Receiver) string {
 		ln, err := net.Listen("tcp", "127.0.0.1:0")

@@ -36,7 +36,7 @@ func hashes(t *testing.T, dir string) map[string]string {
 
 // A data file cut short is refused with words that say what to do, and nothing is overwritten.
 func TestTruncatedDataIsRefusedUntouched(t *testing.T) {
-	rig.Parallel(t)
+	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{})
 	node := p.Procs[0]
 	node.Start()
@@ -63,8 +63,8 @@ func TestTruncatedDataIsRefusedUntouched(t *testing.T) {
 
 // On one of several members the message names the folder to move away; after that the node gets
 // everything back from the others.
-func TestDamagedMemberRejoinsFromTheOthers(t *testing.T) {
-	rig.Parallel(t)
+func TestDamagedMemberRejoinsFromTheOthers_Slow(t *testing.T) {
+	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{Nodes: 3})
 	for _, n := range p.Procs {
 		n.Start()
@@ -97,7 +97,7 @@ func TestDamagedMemberRejoinsFromTheOthers(t *testing.T) {
 
 // A full disk: the running node ends with the reason, a start on it is refused, and once there is
 // room everything goes on. Needs root for a small file system.
-func TestFullDisk(t *testing.T) {
+func TestFullDisk_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	rig.Require(t, os.Getuid() == 0, "root, to mount a small tmpfs")
 	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: `"LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5, "MinPollCycleTime": 0.5,`})

@@ -10,7 +10,8 @@
 // These tests run over real TCP, under a steady flow of alerts. They check that nothing is lost,
 // and that at most one batch arrives twice after a crash or a failover. Lost machines and cut links
 // are simulated with network namespaces, which need root. CI runs one test for each kind of fault,
-// because cluster/raftnode simulates the variants. Those need the build tag soak here.
+// because cluster/raftnode simulates the variants. Here those end in _Slow, or need the build tag
+// soak.
 //
 //   - Leader's process crashes: TestKillNineLosesNothing, TestThreeNodesLeaderKilled, TestKillingLeadersOfThreeLosesNothing,
 //     TestPairLeaderRestarted.

@@ -88,7 +88,7 @@ func etcdPairLosesNothing(t *testing.T, v etcdrig.Version) {
 
 // The member that leads the etcd dies for good, and it is the one that both nodes talk to. Closes that were accepted before and after
 // that are carried out.
-func TestEtcdPairOutlivesTheLeadingMember(t *testing.T) {
+func TestEtcdPairOutlivesTheLeadingMember_Slow(t *testing.T) {
 	onAnEtcd(t, etcdPairOutlivesTheLeadingMember)
 }
 
@@ -109,7 +109,7 @@ func etcdPairOutlivesTheLeadingMember(t *testing.T, v etcdrig.Version) {
 }
 
 // Both nodes are killed while closes wait, and the etcd is restored from an earlier snapshot. The closes are lost, and the operator is told.
-func TestEtcdPairReportsARestore(t *testing.T) { onAnEtcd(t, etcdPairReportsARestore) }
+func TestEtcdPairReportsARestore_Slow(t *testing.T) { onAnEtcd(t, etcdPairReportsARestore) }
 
 func etcdPairReportsARestore(t *testing.T, v etcdrig.Version) {
 	e := v.Start(t, 1)
@@ -148,7 +148,7 @@ func etcdPairReportsARestore(t *testing.T, v etcdrig.Version) {
 
 // The leader's process is suspended, as when a virtual machine is moved: just over a lease of 3 seconds, and long beyond it. Another
 // one leads; the old leader, when it goes on, posts no more than what was in flight, and follows.
-func TestEtcdPairLeaderPaused(t *testing.T) {
+func TestEtcdPairLeaderPaused_Slow(t *testing.T) {
 	t.Parallel()
 	for _, still := range []time.Duration{5 * time.Second, 12 * time.Second} {
 		t.Run(still.String(), func(t *testing.T) {
@@ -174,7 +174,7 @@ func TestEtcdPairLeaderPaused(t *testing.T) {
 }
 
 // A node on an etcd exports what rules and dashboard ask of it, and shows there that an endpoint fails.
-func TestSeriesOfAnEtcd(t *testing.T) { onAnEtcd(t, seriesOfAnEtcd) }
+func TestSeriesOfAnEtcd_Slow(t *testing.T) { onAnEtcd(t, seriesOfAnEtcd) }
 
 func seriesOfAnEtcd(t *testing.T, v etcdrig.Version) {
 	e := v.Start(t, 3)

@@ -15,7 +15,7 @@ import (
 
 // A moobot that asks for a close while the etcd cannot be reached is told so within CloseWaitSeconds, in words that it may log, and when
 // to ask again: by the leader that has just lost the etcd, by one that leads no more, and by the other node.
-func TestACloseWhileTheEtcdIsAwayIsAnswered(t *testing.T) {
+func TestACloseWhileTheEtcdIsAwayIsAnswered_Slow(t *testing.T) {
 	onAnEtcd(t, aCloseWhileTheEtcdIsAwayIsAnswered)
 }
 

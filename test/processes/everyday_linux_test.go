@@ -17,7 +17,7 @@ import (
 )
 
 // An operator makes the usual mistakes on three nodes. Each is refused or reported, and alerts flow throughout.
-func TestMistakesWithNodesAreRefusedOrReported(t *testing.T) {
+func TestMistakesWithNodesAreRefusedOrReported_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{
 		Nodes:           3,

@@ -15,7 +15,7 @@ import (
 )
 
 // All commands go through the standby, which has the leader run the tests.
-func TestNoChangeStopsDeliveryWithoutARefusalOrAWarning(t *testing.T) {
+func TestNoChangeStopsDeliveryWithoutARefusalOrAWarning_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	p, pager := rig.NewTestbed(t, rig.TestbedOptions{Nodes: 3, ClusterSettings: rig.FastSettings + "/* our comment */"}), rig.NewPager(t)
 	p.KeepLeader = true

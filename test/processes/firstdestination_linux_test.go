@@ -52,7 +52,7 @@ func (m *emptyMachine) checkNothingNamesMoogsoft() {
 	}
 }
 
-func TestOneCommandLeadsToAnIncidentInPagerDuty(t *testing.T) {
+func TestOneCommandLeadsToAnIncidentInPagerDuty_Slow(t *testing.T) {
 	for name, partners := range map[string][]string{"one node": {""}, "a pair": {"scomc2", ""}, "three nodes": {"scomc2", "scomw"}} {
 		t.Run(name, func(t *testing.T) {
 			m := newEmptyMachine(t)
@@ -65,7 +65,7 @@ func TestOneCommandLeadsToAnIncidentInPagerDuty(t *testing.T) {
 	}
 }
 
-func TestOneCommandLeadsToACardInTeams(t *testing.T) {
+func TestOneCommandLeadsToACardInTeams_Slow(t *testing.T) {
 	const workflow = "https://" + workflowHost + publishertest.TeamsPath + publishertest.TeamsQuery
 	m := newEmptyMachine(t)
 	m.install("teams", "")
@@ -83,7 +83,7 @@ func TestOneCommandLeadsToACardInTeams(t *testing.T) {
 	m.checkNothingNamesMoogsoft()
 }
 
-func TestAScriptAddsTheDestinationInItsNextLine(t *testing.T) {
+func TestAScriptAddsTheDestinationInItsNextLine_Slow(t *testing.T) {
 	m := newEmptyMachine(t)
 	fmt.Fprintf(m.keyboard, "echo simulated | ./scomconnector init --install --primary scomc1 --scom scom1 --scom-user '%s' && "+
 		"echo %s | ./scomconnector destination add pagerduty --yes\n", scomtest.DefaultAccount.User, integrationKey)
@@ -91,7 +91,7 @@ func TestAScriptAddsTheDestinationInItsNextLine(t *testing.T) {
 	m.awaitExit("0")
 }
 
-func TestACancelledDestinationLeavesTheNodeInstalled(t *testing.T) {
+func TestACancelledDestinationLeavesTheNodeInstalled_Slow(t *testing.T) {
 	m := newEmptyMachine(t)
 	m.install("pagerduty", "")
 	m.await("repeat only that step:\r\n    sudo ")
@@ -141,7 +141,7 @@ func awaitIncident(t *testing.T, pager *publishertest.PagerDuty, id, status stri
 	rig.Await(t, "the incident is "+status, time.Minute, func() bool { return slices.Equal(p.Statuses()[strings.ToLower(id)], []string{status}) })
 }
 
-func TestJoinFilesFromBeforeTheFirstDestinationStayValid(t *testing.T) {
+func TestJoinFilesFromBeforeTheFirstDestinationStayValid_Slow(t *testing.T) {
 	s, pager, add := newPagerSite(t)
 	primary, out := s.startWithoutDestination("a", "--secondary", s.host(1), "--witness", s.host(2))
 	s.run(0, integrationKey, append(add, "a/node.json"))
@@ -162,7 +162,7 @@ func TestJoinFilesFromBeforeTheFirstDestinationStayValid(t *testing.T) {
 }
 
 // These are the steps of "Install again without a backup" in docs/lost-disk.md.
-func TestANewInstallationResolvesTheIncidentsOfALostOne(t *testing.T) {
+func TestANewInstallationResolvesTheIncidentsOfALostOne_Slow(t *testing.T) {
 	s, pager, add := newPagerSite(t)
 	lost, _ := s.startWithoutDestination("lost")
 	s.run(0, integrationKey, append(add, "lost/node.json"))

@@ -40,7 +40,7 @@ func (g *growing) killAtOutput(args []string) {
 }
 
 // The first members add is killed. Later the password changes, and the Secondary is restored from an earlier backup.
-func TestOneCommandGrowsToThreeAndAnOldBackupMakesNoFailedLogon(t *testing.T) {
+func TestOneCommandGrowsToThreeAndAnOldBackupMakesNoFailedLogon_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	g := newGrowing(t, rig.TestbedOptions{NodeSettings: rig.DefaultTiming, ClusterSettings: rig.FastSettings + `"Failback": "manual",`})
 	first := g.Procs[0]
@@ -95,7 +95,7 @@ func TestOneCommandGrowsToThreeAndAnOldBackupMakesNoFailedLogon(t *testing.T) {
 	unchanged("a forced join while no node runs")
 }
 
-func TestCommandsExplainAnUnfinishedChangeOfTlsAndADamagedStore(t *testing.T) {
+func TestCommandsExplainAnUnfinishedChangeOfTlsAndADamagedStore_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	g := newGrowing(t, rig.TestbedOptions{ClusterSettings: rig.FastSettings})
 	pr := g.Procs[0]

@@ -36,7 +36,7 @@ func secure(t *testing.T, dir, name string) (net.Listener, string) {
 // The sample of Moogsoft's format, with what the import asks for answered, becomes a node that delivers: the console
 // and the LAM over TLS, the LAM known by its pinned certificate alone.
 func TestTheImportedSampleRuns(t *testing.T) {
-	rig.Parallel(t)
+	rig.ParallelLong(t)
 	p := &rig.Testbed{T: t, Dir: t.TempDir(), Receiver: publishertest.New(publishertest.Options{}),
 		Group: scomtest.New(scomtest.Options{Accounts: []scomtest.Account{{User: "svc-alerts", Password: "from the environment", Role: "Operator"}}})}
 	p.Console = p.Group.Console(scomtest.ConsoleOptions{})
@@ -106,8 +106,8 @@ func useFreePorts(p *rig.Testbed, dir string) *rig.Process {
 }
 
 // A LAM that shows another certificate than the pinned one gets nothing, and the page says why.
-func TestAPinnedLAMOfAnotherKeyGetsNothing(t *testing.T) {
-	rig.Parallel(t)
+func TestAPinnedLAMOfAnotherKeyGetsNothing_Slow(t *testing.T) {
+	rig.ParallelLong(t)
 	p := &rig.Testbed{T: t, Dir: t.TempDir(), Group: scomtest.New(scomtest.Options{}), Receiver: publishertest.New(publishertest.Options{})}
 	p.Console = p.Group.Console(scomtest.ConsoleOptions{})
 	scom := rig.Listen(t)

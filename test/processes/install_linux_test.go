@@ -45,7 +45,7 @@ func newEmptySite(t *testing.T) *emptySite {
 }
 
 func newEmptySiteWith(t *testing.T, group scomtest.Options, console scomtest.ConsoleOptions) *emptySite {
-	rig.Parallel(t)
+	rig.ParallelLong(t)
 	p := &rig.Testbed{T: t, Dir: t.TempDir(), Group: scomtest.New(group), Receiver: publishertest.New(publishertest.Options{})}
 	p.Console = p.Group.Console(console)
 	scom, ca := secure(t, p.Dir, "console.pem")
@@ -198,7 +198,7 @@ func TestThreeNodesAreInstalledAfterTwoFailures(t *testing.T) {
 }
 
 // Etcd has keys without a flag, which are added by hand between two runs.
-func TestAPairIsInstalledOnAnEtcdAndGetsANewPassword(t *testing.T) {
+func TestAPairIsInstalledOnAnEtcdAndGetsANewPassword_Slow(t *testing.T) {
 	if !rig.RequiresReal() {
 		t.Skip("needs an etcd: set SCOMCONNECTOR_REAL=1")
 	}
@@ -247,7 +247,7 @@ func (s *emptySite) closeAsTheMoobot(path string, through *rig.Process, id strin
 	rig.Await(s.T, "the alert is closed in SCOM", time.Minute, func() bool { a, _ := s.Group.Get(id); return a.ResolutionState == 255 })
 }
 
-func TestWhatIsRefusedChangesNothing(t *testing.T) {
+func TestWhatIsRefusedChangesNothing_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	s := newEmptySite(t)
 	more := append(s.servers(), "--force", "--secondary", s.host(1), "--witness", s.host(2))
@@ -345,7 +345,7 @@ func TestASingleNodeIsRebuiltWithTheSettingsInUse(t *testing.T) {
 	s.AwaitAllDelivered(time.Minute)
 }
 
-func TestAnImportListsMoogsoftAndWaitsForTheCutOver(t *testing.T) {
+func TestAnImportListsMoogsoftAndWaitsForTheCutOver_Slow(t *testing.T) {
 	s := newEmptySite(t)
 	s.WriteFile(s.Path("old.json"), string(s.ReadFile(rig.SampleSettings)))
 	s.EditFile(s.Path("old.json"), "CONTOSO-SCOM01", s.scom, `"Domain": ""`, `"Domain": "CONTOSO"`, "svc-alerts", "svc-moogsoft",
@@ -366,13 +366,13 @@ func TestAnImportListsMoogsoftAndWaitsForTheCutOver(t *testing.T) {
 	s.run(0, files["secondary"].Passphrase, []string{"join", files["secondary"].Path, "--dir", "b"}, "stays stopped")
 }
 
-func TestTheInstallationWarnsOfANodeWhoseNameDoesNotResolve(t *testing.T) {
+func TestTheInstallationWarnsOfANodeWhoseNameDoesNotResolve_Slow(t *testing.T) {
 	s := newEmptySite(t)
 	host := strings.Repeat("x", 64) + ".invalid" // too long for DNS, so no server is asked
 	s.run(0, "simulated", s.initArgs("a", append(s.servers(), "--secondary", host, "--force")...), "warning    peer secondary name")
 }
 
-func TestTheInstallationAsksOnATerminalAndHidesThePassword(t *testing.T) {
+func TestTheInstallationAsksOnATerminalAndHidesThePassword_Slow(t *testing.T) {
 	s := newEmptySite(t)
 	keyboard, tty := newTerminal(t)
 	var screen logbuf.Buffer

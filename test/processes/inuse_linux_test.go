@@ -169,7 +169,7 @@ func TestAnEditedFileIsAppliedByARestartOrAReload(t *testing.T) {
 	d.awaitReport("")
 }
 
-func TestAStartKeepsADestinationThatTheFileLacks(t *testing.T) {
+func TestAStartKeepsADestinationThatTheFileLacks_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	hook := `"Destinations": [{"Name": "hook", "Type": "webhook", "Url": "http://` + freeport.Reserve(t) + `/", "Filter": "false"}],`
 	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: hook})
@@ -183,7 +183,7 @@ func TestAStartKeepsADestinationThatTheFileLacks(t *testing.T) {
 	d.types("config reload", 0, "Version 2 is in use")
 }
 
-func TestAnEditWaitsForSCOMUnlessItRepairsTheConnection(t *testing.T) {
+func TestAnEditWaitsForSCOMUnlessItRepairsTheConnection_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: classOne})
 	p.StartWithFlow()
@@ -211,7 +211,7 @@ func TestAnEditWaitsForSCOMUnlessItRepairsTheConnection(t *testing.T) {
 	d.awaitVersion(3)
 }
 
-func TestAnOlderFileIsHarmless(t *testing.T) {
+func TestAnOlderFileIsHarmless_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{Nodes: 3, ClusterSettings: classOne})
 	for _, pr := range p.Procs {
@@ -268,7 +268,7 @@ func TestAnOlderFileIsHarmless(t *testing.T) {
 	first.awaitReport("")
 }
 
-func TestBothFilesAreEditedWhileTheClusterIsStopped(t *testing.T) {
+func TestBothFilesAreEditedWhileTheClusterIsStopped_Slow(t *testing.T) {
 	t.Parallel()
 	for backend, secondClass := range map[string]string{"raft": "class-two", "etcd": "class-three"} {
 		t.Run(backend, func(t *testing.T) {
@@ -301,7 +301,7 @@ func TestBothFilesAreEditedWhileTheClusterIsStopped(t *testing.T) {
 	}
 }
 
-func TestASingleNodeReportsTheLossOfItsDataUntilThatIsConfirmed(t *testing.T) {
+func TestASingleNodeReportsTheLossOfItsDataUntilThatIsConfirmed_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{})
 	p.StartWithFlow()
@@ -334,7 +334,7 @@ func TestASingleNodeReportsTheLossOfItsDataUntilThatIsConfirmed(t *testing.T) {
 	d.awaitReport("")
 }
 
-func TestASingleNodeOnEtcdReportsOnlyTheLossOfItsKeys(t *testing.T) {
+func TestASingleNodeOnEtcdReportsOnlyTheLossOfItsKeys_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	etcd := etcdrig.Installed.Start(t, 1)
 	o := rig.EtcdPair(etcd, 5)
@@ -358,7 +358,7 @@ func TestASingleNodeOnEtcdReportsOnlyTheLossOfItsKeys(t *testing.T) {
 }
 
 // The service's account can make links in its folder, and a change of the settings is made by root.
-func TestAChangeWritesNoFileOutsideOfTheNodesFolder(t *testing.T) {
+func TestAChangeWritesNoFileOutsideOfTheNodesFolder_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: classOne})
 	d, outside := deskAt(t, p.Procs[0]), p.Path("outside.json")
@@ -385,8 +385,8 @@ func TestAChangeWritesNoFileOutsideOfTheNodesFolder(t *testing.T) {
 	d.types("check", 0, "(version 3), which equal")
 }
 
-func TestAnEditIsKeptUntilItIsApplied(t *testing.T) {
-	rig.Parallel(t)
+func TestAnEditIsKeptUntilItIsApplied_Slow(t *testing.T) {
+	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: classOne + `"MaxBatchEvents": 20,`})
 	p.StartWithFlow()
 	d := deskAt(t, p.Procs[0])
@@ -425,7 +425,7 @@ func TestAnEditIsKeptUntilItIsApplied(t *testing.T) {
 }
 
 // A full disk leaves the copy of the settings stale.
-func TestTheSettingsInUseAreKnownDespiteAStaleCopy(t *testing.T) {
+func TestTheSettingsInUseAreKnownDespiteAStaleCopy_Slow(t *testing.T) {
 	t.Parallel()
 	for _, backend := range []string{"raft", "etcd"} {
 		t.Run(backend, func(t *testing.T) {

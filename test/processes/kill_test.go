@@ -80,7 +80,7 @@ func (w *tripwire) arm(kill func()) {
 
 // The real program is killed again and again under a steady flow, half of the times between the
 // LAM's acceptance and its own commit. Nothing is lost, and at most one batch comes twice per kill.
-func TestKillNineLosesNothing(t *testing.T) {
+func TestKillNineLosesNothing_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	const batch = 20
 	kills := testmain.Size(12, 100)
@@ -124,7 +124,7 @@ func TestKillNineLosesNothing(t *testing.T) {
 
 // SIGTERM ends the real program in good order: within ten seconds, with nothing sent twice.
 func TestStopAndStartSendsNothingTwice(t *testing.T) {
-	rig.Parallel(t)
+	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: `"MinPollCycleTime": 0.5,`})
 	stopFlow := rig.StartFlow(p.Group)
 	node := p.Procs[0]
@@ -151,7 +151,7 @@ func TestStopAndStartSendsNothingTwice(t *testing.T) {
 
 // The leader of three real nodes is killed again and again under a steady flow: another one goes on,
 // the killed one comes back as a voter, nothing is lost.
-func TestKillingLeadersOfThreeLosesNothing(t *testing.T) {
+func TestKillingLeadersOfThreeLosesNothing_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	const kills, batch = 5, 50
 	p := rig.NewTestbed(t, rig.TestbedOptions{

@@ -56,7 +56,7 @@ func closesBy(p *rig.Testbed, pr *rig.Process) {
 }
 
 // Whether votes and terms last at such distances is asserted in simulated time, in cluster/raftnode: a busy machine ends some here.
-func TestADistantClusterWorksWhileTheFirstNameServerIsSilent(t *testing.T) {
+func TestADistantClusterWorksWhileTheFirstNameServerIsSilent_Slow(t *testing.T) {
 	t.Parallel()
 	near := "relaxed"
 	if *rig.Timed { // 100 ms take most of this lease, so it needs an idle machine
@@ -183,7 +183,7 @@ func recovers(pr *rig.Process) {
 }
 
 // In each case the connections that are open go on, so that the follower still hears its leader.
-func TestAFollowerThatCannotConnectToItsLeaderSaysWhy(t *testing.T) {
+func TestAFollowerThatCannotConnectToItsLeaderSaysWhy_Slow(t *testing.T) {
 	t.Parallel()
 	t.Run("firewall", func(t *testing.T) {
 		rig.ParallelLong(t)

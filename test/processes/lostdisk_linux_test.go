@@ -206,7 +206,7 @@ func (s *securedSite) warns(of string) bool {
 	return strings.Contains(strings.Join(s.status("primary").Warnings, "\n"), of)
 }
 
-func TestALostDiskIsLockedOut(t *testing.T) {
+func TestALostDiskIsLockedOut_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	installThree(newEmptySite(t)).lockOutTheSecondary("operator-token", "callback-token", "read-token")
 }

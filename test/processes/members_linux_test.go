@@ -169,7 +169,7 @@ func TestMembersAreAddedAndReplaced(t *testing.T) {
 }
 
 // A single node of the last release is upgraded and grows. Then files from before the last change of the members are refused.
-func TestANodeOfTheLastReleaseGrowsAndOutdatedFilesAreRefused(t *testing.T) {
+func TestANodeOfTheLastReleaseGrowsAndOutdatedFilesAreRefused_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	g := growingFrom(t, rig.TestbedOptions{NodeSettings: rig.DefaultTiming, ClusterSettings: rig.FastSettings}, rig.ReleasedProgram(t, rig.LastRelease))
 	first := g.Procs[0]
@@ -204,12 +204,12 @@ func TestANodeOfTheLastReleaseGrowsAndOutdatedFilesAreRefused(t *testing.T) {
 }
 
 // Neither a pair nor an etcd has a third vote to bridge the change.
-func TestThePartnerOfAPairIsAddedAndReplaced(t *testing.T) {
+func TestThePartnerOfAPairIsAddedAndReplaced_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	partnerIsAddedAndReplaced(t, rig.TestbedOptions{NodeSettings: rig.DefaultTiming, ClusterSettings: rig.FastSettings})
 }
 
-func TestThePartnerOnAnEtcdIsAddedAndReplaced(t *testing.T) {
+func TestThePartnerOnAnEtcdIsAddedAndReplaced_Slow(t *testing.T) {
 	onAnEtcd(t, func(t *testing.T, v etcdrig.Version) { partnerIsAddedAndReplaced(t, rig.EtcdPair(v.Start(t, 1), 5)) })
 }
 

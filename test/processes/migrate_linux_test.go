@@ -133,7 +133,7 @@ func migratesToAnEtcdAndBack(t *testing.T, v etcdrig.Version) {
 var carried = regexp.MustCompile(`(?m)^  (pipeline|close requests|settings).*$`)
 
 // A full state moves to an etcd with TLS and users, and back into an empty folder, each time after a run that was killed half-way.
-func TestMigratesAFullStateAfterAKill(t *testing.T) { onAnEtcd(t, migratesAFullStateAfterAKill) }
+func TestMigratesAFullStateAfterAKill_Slow(t *testing.T) { onAnEtcd(t, migratesAFullStateAfterAKill) }
 
 func migratesAFullStateAfterAKill(t *testing.T, v etcdrig.Version) {
 	const requests = 5000

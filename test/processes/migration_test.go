@@ -69,7 +69,7 @@ func TestTheMigrationPageIsFollowed(t *testing.T) {
 	steps := readMigrationSteps(t)
 	// tried follows the page up to the proof, while the old connector has the port.
 	tried := func(t *testing.T, mapping publishertest.Mapping) (s *oldSite, ids []string, stopOld func()) {
-		rig.Parallel(t)
+		rig.ParallelLong(t)
 		s = newOldSite(t, mapping)
 		old := rig.OldConnector{Group: s.Group, Moogsoft: s.moogsoft, URL: s.oldURL}
 		for _, name := range []string{"disk full", "service down", "slow query"} {

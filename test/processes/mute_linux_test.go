@@ -28,7 +28,7 @@ func onRaftAndEtcd(t *testing.T, test func(*testing.T, rig.TestbedOptions)) {
 	})
 }
 
-func TestAnAlertPagesOnceIfTheLeaderIsKilledJustBeforeItsMuteEnds(t *testing.T) {
+func TestAnAlertPagesOnceIfTheLeaderIsKilledJustBeforeItsMuteEnds_Slow(t *testing.T) {
 	onRaftAndEtcd(t, func(t *testing.T, o rig.TestbedOptions) {
 		pager, chat, ln := rig.NewPager(t), publishertest.NewSlack(), rig.Listen(t)
 		chat.Serve(ln)

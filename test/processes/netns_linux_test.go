@@ -118,8 +118,8 @@ func newPlantOn(l *lan, o rig.TestbedOptions) *rig.Testbed {
 }
 
 // A silent cut drops packets without an answer, and heal ends it. The tests of lost links depend on this.
-func TestACutLinkSaysNothing(t *testing.T) {
-	rig.Parallel(t)
+func TestACutLinkSaysNothing_Slow(t *testing.T) {
+	rig.ParallelLong(t)
 	l := newLAN(t, 2)
 	ln := l.machines[1].Listen(t, l.machines[1].addr+":80")
 	t.Cleanup(func() { ln.Close() })

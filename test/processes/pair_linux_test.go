@@ -69,7 +69,7 @@ func (l *lan) lose(i int, pr *rig.Process) {
 }
 
 // The leader's machine is lost and availability was chosen: the survivor takes over by itself.
-func TestPairLeaderMachineLostAvailability(t *testing.T) {
+func TestPairLeaderMachineLostAvailability_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	l := newLAN(t, 2)
 	p := newPlantOn(l, rig.Pair("availability"))
@@ -88,7 +88,7 @@ func TestPairLeaderMachineLostAvailability(t *testing.T) {
 
 // A leader that is stopped in good order hands over at once; the other one goes on alone, and takes it back.
 func TestPairPlannedStop(t *testing.T) {
-	rig.Parallel(t)
+	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.Pair("operator"))
 	leader, other := p.StartWithFlow(), p.Procs[1]
 	began := time.Now()

@@ -28,7 +28,7 @@ func takesOverAlone(p *rig.Testbed, pr *rig.Process) {
 }
 
 // Both machines go down, and only one comes back at first.
-func TestPairOnlyOneMachineComesBack(t *testing.T) {
+func TestPairOnlyOneMachineComesBack_Slow(t *testing.T) {
 	for name, down := range map[string]func(p *rig.Testbed, back, later *rig.Process){
 		"after a power cut": func(_ *rig.Testbed, back, later *rig.Process) {
 			freeze(later) // so that it does nothing about the loss of the other
@@ -67,7 +67,7 @@ func TestPairOnlyOneMachineComesBack(t *testing.T) {
 }
 
 // The follower stands still so often that it has to wait for its vote, and then the leader dies.
-func TestPairFollowerWithoutAVoteTakesOver(t *testing.T) {
+func TestPairFollowerWithoutAVoteTakesOver_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, relaxedPair)
 	leader, follower := p.StartWithFlow(), p.Procs[1]

@@ -19,7 +19,7 @@ import (
 
 // Three nodes of the last release send to a LAM, a pager and the real Alertmanager. They are upgraded one by one, and then the leader is
 // killed. Errors are raised, repeated and closed just before each node stops, and close requests wait for SCOM across both changes.
-func TestThreeReceiversAgreeWithSCOMThroughAnUpgradeAndAFailover(t *testing.T) {
+func TestThreeReceiversAgreeWithSCOMThroughAnUpgradeAndAFailover_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	pager, am := rig.NewPager(t), newAlertmanager(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{

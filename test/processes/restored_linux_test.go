@@ -7,7 +7,7 @@ import (
 	"scomconnector/test/rig"
 )
 
-func TestANodeFromABackupAsksAboutSkippedAlerts(t *testing.T) {
+func TestANodeFromABackupAsksAboutSkippedAlerts_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: rig.FastSettings + `"FirstStart": "now",`})
 	d := deskAt(t, p.Procs[0])

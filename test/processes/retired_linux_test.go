@@ -18,7 +18,7 @@ import (
 )
 
 // Replacing, removing and moving a node, as in docs/high-availability.md, follow each other, and after each the old machine boots.
-func TestMovedReplacedAndRemovedMachinesStayOut(t *testing.T) {
+func TestMovedReplacedAndRemovedMachinesStayOut_Slow(t *testing.T) {
 	onBothBackends(t, 1, func(t *testing.T, o rig.TestbedOptions) {
 		o.ClusterSettings += `"Failback": "manual",`
 		g := newGrowing(t, o)
@@ -92,7 +92,7 @@ func (g *growing) addAgain(on *rig.Process, host string, copied *rig.Process) {
 	g.AwaitDeliveriesBy(g.byHost[host])
 }
 
-func TestRemoveUndoesAnAdditionButNoReplacement(t *testing.T) {
+func TestRemoveUndoesAnAdditionButNoReplacement_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	g := newGrowing(t, rig.TestbedOptions{NodeSettings: rig.DefaultTiming})
 	own := g.Procs[0]
@@ -115,7 +115,7 @@ func TestRemoveUndoesAnAdditionButNoReplacement(t *testing.T) {
 	})
 }
 
-func TestTheLeadingPrimaryOfThreeIsRemoved(t *testing.T) {
+func TestTheLeadingPrimaryOfThreeIsRemoved_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	g := newGrowing(t, rig.ThreeNodesRelaxed)
 	primary, secondary, witness := g.Procs[0], g.Procs[1], g.Procs[2]
@@ -144,7 +144,7 @@ func TestTheLeadingPrimaryOfThreeIsRemoved(t *testing.T) {
 }
 
 // Up to 4abbe0e5 the manual had these steps.
-func TestANodeIsRemovedAfterAnEditOfMembers(t *testing.T) {
+func TestANodeIsRemovedAfterAnEditOfMembers_Slow(t *testing.T) {
 	onBothBackends(t, 2, func(t *testing.T, o rig.TestbedOptions) {
 		g := newGrowing(t, o)
 		stays, gone := g.Procs[0], g.Procs[1]
@@ -161,7 +161,7 @@ func TestANodeIsRemovedAfterAnEditOfMembers(t *testing.T) {
 }
 
 // The first start has empty data folders, as after a total loss.
-func TestAClusterWithoutAPrimaryFormsAndMigrates(t *testing.T) {
+func TestAClusterWithoutAPrimaryFormsAndMigrates_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.EtcdPair(etcdrig.Installed.Start(t, 1), 5))
 	for _, pr := range p.Procs {

@@ -16,10 +16,10 @@ import (
 	"scomconnector/test/rig"
 )
 
-func TestTheRecipesWithRulesWork(t *testing.T) {
+func TestTheRecipesWithRulesWork_Slow(t *testing.T) {
 	t.Parallel()
 	t.Run("REST", func(t *testing.T) {
-		rig.Parallel(t)
+		rig.ParallelLong(t)
 		runRuleRecipes(t, func(*rig.Testbed) {})
 	})
 	t.Run("SDK", func(t *testing.T) {

@@ -36,7 +36,7 @@ func longPast(pr *rig.Process, alerts int) {
 }
 
 // A long record is searched by two people at a time, and for two seconds at most: who gets no answer, or a part of it, is told what to do.
-func TestALongRecordIsSearchedWithinLimits(t *testing.T) {
+func TestALongRecordIsSearchedWithinLimits_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{})
 	n := p.Procs[0]

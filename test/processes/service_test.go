@@ -14,7 +14,7 @@ import (
 
 // systemd's side of the notification protocol: what the real program says to it, from its start to its end.
 func TestTheProgramTellsSystemdHowItFares(t *testing.T) {
-	rig.Parallel(t)
+	rig.ParallelLong(t)
 	rig.Require(t, runtime.GOOS != "windows", "system with datagram sockets that have a path")
 	p := rig.NewTestbed(t, rig.TestbedOptions{Nodes: 1})
 	path := filepath.Join(t.TempDir(), "notify")

@@ -53,16 +53,16 @@ func enterMaintenanceByPage(pr *rig.Process, force bool) (code int, page string)
 }
 
 // An operator changes the password on the leader only, is stopped by command and page, and finishes the change.
-func TestThePasswordIsChangedNodeByNode(t *testing.T) {
+func TestThePasswordIsChangedNodeByNode_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	t.Run("raft", func(t *testing.T) {
-		rig.Parallel(t)
+		rig.ParallelLong(t)
 		changePasswordNodeByNode(t, rig.TestbedOptions{Nodes: 3, ClusterSettings: rig.FastSettings})
 	})
 	t.Run("etcd", func(t *testing.T) {
 		etcdrig.Require(t)
-		rig.Parallel(t)
+		rig.ParallelLong(t)
 		changePasswordNodeByNode(t, rig.EtcdPair(etcdrig.Installed.Start(t, 1), 5))
 	})
 }

@@ -19,7 +19,7 @@ import (
 
 // Each node is suspended for 0.8 s, the leader three times. A busy machine can add to a pause what the lease has no room for, so only
 // with -timed must the first round go by without a new term. With claim, a follower that loses its vote costs a term, too.
-func TestPausesCauseNoChangeOfLeader(t *testing.T) {
+func TestPausesCauseNoChangeOfLeader_Slow(t *testing.T) {
 	t.Parallel()
 	pair := rig.TestbedOptions{
 		Nodes:           2,
@@ -53,7 +53,7 @@ func TestPausesCauseNoChangeOfLeader(t *testing.T) {
 }
 
 // The manual's procedure, there and back: edit every node.json, then restart the witness, the standby and the leader.
-func TestTimingIsChangedUnderAFlow(t *testing.T) {
+func TestTimingIsChangedUnderAFlow_Slow(t *testing.T) {
 	t.Parallel()
 	for shape, nodes := range map[string]int{"pair with a witness": 3, "pair": 2} {
 		t.Run(shape, func(t *testing.T) {
@@ -105,7 +105,7 @@ func namesLeader(text string, leader *rig.Process) bool {
 }
 
 // The follower is cut off from a leader that goes on delivering, and sees that by the leader's API or by the witness.
-func TestAFollowerThatIsCutOffSaysWhoLeads(t *testing.T) {
+func TestAFollowerThatIsCutOffSaysWhoLeads_Slow(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		nodes int

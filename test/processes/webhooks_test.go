@@ -58,7 +58,7 @@ func (s *ticketSystem) has(keys ...string) bool {
 }
 
 func TestProcessesDeliverAndCloseWithALAMAndTwoWebhooks(t *testing.T) {
-	rig.Parallel(t)
+	rig.ParallelLong(t)
 	all, filtered := &ticketSystem{open: map[string]bool{}}, &ticketSystem{open: map[string]bool{}}
 	entry := func(name, filter string, s *ticketSystem) string {
 		server := httptest.NewServer(s)
