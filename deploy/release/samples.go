@@ -42,7 +42,7 @@ func factSamples() (all []sample) {
 		all = append(all, sample{
 			dir:  "test/simulated/testdata/nodes/" + fact,
 			ext:  ".zip",
-			test: "TestBaselinesAndFlagsOfEveryReleaseKeepTheirEffect",
+			test: "TestBaselinesAndFlagsOfEveryReleaseKeepTheirEffect_Slow",
 			flag: "-keep-node",
 		})
 	}

@@ -6,7 +6,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 )
 
-func TestAConsoleInMixedModeIsInstalledWithoutAFailedLogOn(t *testing.T) {
+func TestAConsoleInMixedModeIsInstalledWithoutAFailedLogOn_Slow(t *testing.T) {
 	s := newEmptySiteWith(t, scomtest.Options{}, scomtest.ConsoleOptions{NTLM: &scomtest.NTLMOptions{}})
 	args := s.initArgs("a", s.servers()...)
 	s.run(1, scomtest.DefaultAccount.Password+"\n", args, `"Auth": "windows"`, "CaFile")

@@ -38,7 +38,7 @@ type frozenFact struct {
 
 // A folder would still open if a migration dropped a baseline or a flag. Only their effect shows
 // that they are read. The files in testdata/nodes are never written again.
-func TestBaselinesAndFlagsOfEveryReleaseKeepTheirEffect(t *testing.T) {
+func TestBaselinesAndFlagsOfEveryReleaseKeepTheirEffect_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for _, f := range []frozenFact{
 		frozenBaselines, frozenReplay, frozenSelection, frozenNewFilter, frozenReconcileFails,
