@@ -78,10 +78,7 @@ func TestARemovalFromAMaskedTextKeepsTheOtherSecrets(t *testing.T) {
 }
 
 func TestATypedNameFindsOneDestinationOrSaysWhatWasMeant(t *testing.T) {
-	c, faults := ParseCluster("", []byte(withFourDestinations), Options{})
-	if len(faults) > 0 {
-		t.Fatal(faults)
-	}
+	c := mustParse(t, withFourDestinations, Options{})
 	for typed, want := range map[string]string{"hook": "hook", "Hook": "Hook", "LAB": "lab"} {
 		if d, err := c.DestinationNamed(typed); err != nil || d.Name != want {
 			t.Errorf("%s: got %q, %v, want %s", typed, d.Name, err, want)

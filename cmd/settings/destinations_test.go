@@ -151,11 +151,10 @@ func TestAWebhooksClientHasAllItsSecrets(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "hook-key"), []byte("k3y\r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c, faults := ParseCluster("f", []byte(someDestinations(`{"Name": "hook", "Type": "webhook", "Url": "https://h/x", "Headers": {"X-Key": "file:hook-key"}, "BodySecrets": {"app_key": "plain:k4y"}, "Accept": [202],
-		"Body": "wrapped", "WrapName": "records", "CaFile": "ca.pem", "ClientCertFile": "me.pem", "ProxyUrl": "plain:http://u:p%40ss@proxy:3128"}`)), Options{Dir: dir})
-	if len(faults) > 0 {
-		t.Fatal(faults)
-	}
+	c := mustParse(t, someDestinations(`{"Name": "hook", "Type": "webhook", "Url": "https://h/x",
+		"Headers": {"X-Key": "file:hook-key"}, "BodySecrets": {"app_key": "plain:k4y"},
+		"Accept": [202], "Body": "wrapped", "WrapName": "records",
+		"CaFile": "ca.pem", "ClientCertFile": "me.pem", "ProxyUrl": "plain:http://u:p%40ss@proxy:3128"}`), Options{Dir: dir})
 	got, err := c.PublisherConfig(c.AllDestinations()[1])
 	want := publisher.Config{
 		Name: "hook", MaxPayloadBytes: 1 << 20,

@@ -2,7 +2,6 @@ package settings
 
 import (
 	"encoding/json"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -14,11 +13,8 @@ import (
 
 // The examples of docs/destinations.md are accepted without a warning, and their events are complete.
 func TestTheManualsDestinationsWork(t *testing.T) {
-	text, err := os.ReadFile("../../docs/destinations.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	blocks := regexp.MustCompile("(?s)```jsonc\r?\n(.*?)```").FindAllStringSubmatch(string(text), -1)
+	text := readManual(t, "destinations")
+	blocks := regexp.MustCompile("(?s)```jsonc\r?\n(.*?)```").FindAllStringSubmatch(text, -1)
 	if len(blocks) < 2 {
 		t.Fatalf("%d examples", len(blocks))
 	}
@@ -58,12 +54,9 @@ func TestTheManualsDestinationsWork(t *testing.T) {
 }
 
 func TestEveryTypeHasARecipe(t *testing.T) {
-	text, err := os.ReadFile("../../docs/destinations.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := readManual(t, "destinations")
 	for _, name := range TypeNames()[1:] {
-		if !strings.Contains(string(text), `"Type": "`+name+`"`) {
+		if !strings.Contains(text, `"Type": "`+name+`"`) {
 			t.Errorf("docs/destinations.md has no entry of the type %s", name)
 		}
 	}

@@ -21,12 +21,9 @@ func TestADestinationsSendOwnChangesReplacesTheDefault(t *testing.T) {
 		{true, 0, `{"Name": "default", "SendOwnChanges": false}`, []EchoPolicy{EchoOnlyCloses}},
 		{true, 1, hook, []EchoPolicy{EchoAll, EchoOnlyCloses}},
 	} {
-		cfg, faults := ParseCluster("", fmt.Appendf(nil, `{"ScomServers": [{"ScomAddressHost": "scom", "Domain": "D", "UserId": "u", "Password": "plain:p"}],
+		cfg := mustParse(t, fmt.Sprintf(`{"ScomServers": [{"ScomAddressHost": "scom", "Domain": "D", "UserId": "u", "Password": "plain:p"}],
 			"MoogServers": [{"MoogUrl": "https://lam/"}], "SendOwnChanges": %t, "SeverityMap": {"Closed": %d},
 			"Destinations": [%s]}`, c.shared, c.closed, c.entries), Options{})
-		if err := faults.Err(); err != nil {
-			t.Fatal(err)
-		}
 		var got []EchoPolicy
 		for _, d := range cfg.AlertPipelines() {
 			got = append(got, cfg.EchoPolicy(d))

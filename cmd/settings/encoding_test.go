@@ -37,10 +37,7 @@ func TestFilesAsPeopleSaveThemSayTheSame(t *testing.T) {
 			return []byte(strings.ReplaceAll(s, "\t"+blank, blank))
 		},
 	}
-	want, faults := ParseCluster("f", []byte(cluster), Options{Dir: "/etc/sc"})
-	if len(faults) > 0 {
-		t.Fatal(faults)
-	}
+	want := mustParse(t, cluster, Options{Dir: "/etc/sc"})
 	wantNode, faults := ParseNode("f", []byte(goodNode), "/etc/sc")
 	if len(faults) > 0 {
 		t.Fatal(faults)
@@ -102,10 +99,7 @@ func TestALAMsPasswordMayBeAnyBytes(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := strings.Replace(goodCluster, `{"MoogUrl"`, `{"Username": "u", "Password": "file:pw", "MoogUrl"`, 1)
-	c, faults := ParseCluster("f", []byte(text), Options{Dir: dir})
-	if len(faults) > 0 {
-		t.Fatal(faults)
-	}
+	c := mustParse(t, text, Options{Dir: dir})
 	if got, err := c.MoogServers[0].Password.Resolve(); got != "Gru\xdf" || err != nil {
 		t.Errorf("got %q, %v", got, err)
 	}

@@ -17,7 +17,7 @@ func FuzzParseCluster(f *testing.F) {
 	f.Add([]byte(goodCluster))
 	f.Add([]byte(manyServers))
 	for _, b := range brokenClusters {
-		f.Add([]byte(with(b.new)))
+		f.Add([]byte(with(b.change)))
 	}
 	f.Add([]byte(`{"` + strings.Repeat("x.", 20000) + `": 1, "Mapping": {"` + strings.Repeat("y[", 5000) + `": 1}}`))
 	f.Add([]byte(strings.Repeat("[", MaxFileBytes)))
@@ -47,8 +47,8 @@ func hasOtherThanSecrets(faults Faults) bool {
 func FuzzParseNode(f *testing.F) {
 	f.Add([]byte(goodNode))
 	for _, b := range brokenNodes {
-		f.Add([]byte(b.new))
-		f.Add([]byte(strings.Replace(goodNode, b.old, b.new, 1)))
+		f.Add([]byte(b.change))
+		f.Add([]byte(b.in(goodNode)))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		n, faults := ParseNode("f", text, "/d")

@@ -22,10 +22,7 @@ func TestAShortenedTextHidesThePathsOfDestinationsAndKeepsThem(t *testing.T) {
 	}
 
 	apply := func(old, new string) *Cluster {
-		c, faults := ParseCluster("", Unmasked([]byte(strings.Replace(short, old, new, 1)), []byte(whole)), Options{})
-		if len(faults) > 0 {
-			t.Fatal(faults)
-		}
+		c := mustParse(t, string(Unmasked([]byte(strings.Replace(short, old, new, 1)), []byte(whole))), Options{})
 		return c
 	}
 	edited := apply(`"Pages": false`, `"Pages": true`)

@@ -71,11 +71,8 @@ func TestEverySettingsFileFitsItsSchema(t *testing.T) {
 func TestTheManualsExamplesFitTheSchema(t *testing.T) {
 	validate, examples := validator(t, ClusterSchema()), 0
 	for _, page := range []string{"destinations", "scom", "settings"} {
-		text, err := os.ReadFile("../../docs/" + page + ".md")
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, block := range regexp.MustCompile("(?s)```jsonc\r?\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
+		text := readManual(t, page)
+		for _, block := range regexp.MustCompile("(?s)```jsonc\r?\n(.*?)```").FindAllStringSubmatch(text, -1) {
 			keys := strings.TrimSpace(block[1])
 			if strings.HasPrefix(keys, `{"Name"`) {
 				keys = `"Destinations": [` + keys + "]"
@@ -120,12 +117,12 @@ func TestTheSchemaAgreesWithTheProgramOnBrokenFiles(t *testing.T) {
 	validate := validator(t, NodeSchema())
 	for _, b := range brokenNodes {
 		_, faults := ParseNode("", []byte(b.in(goodNode)), "/etc/sc")
-		agree(validate, b.in(goodNode), b.new, faults)
+		agree(validate, b.in(goodNode), b.change, faults)
 	}
 	validate = validator(t, ClusterSchema())
 	for _, b := range brokenClusters {
 		_, faults := ParseCluster("", []byte(b.in(goodCluster)), Options{GOOS: "linux"})
-		agree(validate, b.in(goodCluster), b.new, faults)
+		agree(validate, b.in(goodCluster), b.change, faults)
 	}
 	if found < 50 {
 		t.Errorf("the schemas refuse only %d files", found)

@@ -194,10 +194,7 @@ func TestFieldsAreNamedAsTheKeys(t *testing.T) {
 }
 
 func TestAFileWithNothingButTheNeedfulHasTheDefaults(t *testing.T) {
-	c, faults := ParseCluster("f", []byte(goodCluster), Options{})
-	if len(faults) > 0 {
-		t.Fatal(faults)
-	}
+	c := mustParse(t, goodCluster, Options{})
 	want := ClusterDefaults()
 	want.ScomServers = []ScomServer{{
 		ScomAddressHost: "scom1", Domain: "CONTOSO", UserId: "reader", Password: mustSecret(t, "env:SCOM"),
@@ -239,6 +236,15 @@ func mustSecret(t *testing.T, s string) Secret {
 		t.Fatal(err)
 	}
 	return sec
+}
+
+func mustParse(t *testing.T, text string, opts Options) *Cluster {
+	t.Helper()
+	c, faults := ParseCluster("f", []byte(text), opts)
+	if len(faults) > 0 {
+		t.Fatal(faults)
+	}
+	return c
 }
 
 // with is the good cluster file with more keys.
@@ -323,10 +329,7 @@ const manyServers = `{
 }`
 
 func TestServersAndTheirAddresses(t *testing.T) {
-	c, faults := ParseCluster("f", []byte(manyServers), Options{})
-	if len(faults) > 0 {
-		t.Fatal(faults)
-	}
+	c := mustParse(t, manyServers, Options{})
 	var scom []string
 	for _, s := range c.ScomServers {
 		scom = append(scom, s.Name+" "+s.Url)

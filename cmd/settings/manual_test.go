@@ -1,7 +1,6 @@
 package settings
 
 import (
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -11,7 +10,7 @@ import (
 )
 
 func TestTheManualsExpressionsWork(t *testing.T) {
-	text := readManual(t)
+	text := readManual(t, "settings")
 	_, filters, _ := strings.Cut(text, "\n## Filter\n")
 	filters, mappings, _ := strings.Cut(filters, "\n## Mapping\n")
 	_, examples, _ := strings.Cut(filters, "| to send |")
@@ -36,20 +35,14 @@ func TestTheManualsExpressionsWork(t *testing.T) {
 }
 
 func TestTheManualsRecipeSilencesAnAlertAtEveryDestination(t *testing.T) {
-	page, err := os.ReadFile("../../docs/noise.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	recipe := regexp.MustCompile("(?s)# Silence a noisy alert for good.*?```jsonc(.*?)```").FindSubmatch(page)
+	page := readManual(t, "noise")
+	recipe := regexp.MustCompile("(?s)# Silence a noisy alert for good.*?```jsonc(.*?)```").FindStringSubmatch(page)
 	if recipe == nil {
 		t.Fatal("docs/noise.md has no such recipe")
 	}
 	const servers = `"ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "plain:x"}], "MoogServers": [{"MoogUrl": "https://m/e"}],`
 	pager := `, "Destinations": [{"Name": "pagerduty", "Type": "pagerduty", "RoutingKey": "file:key", "Filter": "severity == 'Error'"}]`
-	c, faults := ParseCluster("noise.md", []byte("{"+servers+string(recipe[1])+pager+"}"), Options{Dir: t.TempDir()})
-	if len(faults) > 0 {
-		t.Fatal(faults)
-	}
+	c := mustParse(t, "{"+servers+recipe[1]+pager+"}", Options{Dir: t.TempDir()})
 	destinations := c.AllDestinations()
 	if len(destinations) != 2 {
 		t.Fatalf("got %d destinations, want the LAM and the pager", len(destinations))

@@ -24,9 +24,10 @@ var update = flag.Bool("update", false, "rewrite the tables of keys in docs/sett
 
 const manualPath = "../../docs/settings.md"
 
-func readManual(t *testing.T) string {
+// readManual returns a page of docs, such as "settings".
+func readManual(t *testing.T, page string) string {
 	t.Helper()
-	text, err := os.ReadFile(manualPath)
+	text, err := os.ReadFile("../../docs/" + page + ".md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,7 +35,7 @@ func readManual(t *testing.T) string {
 }
 
 func TestTheManualsTablesOfKeysAreCurrent(t *testing.T) {
-	page := readManual(t)
+	page := readManual(t, "settings")
 	generated := generateTables(page, programKeys(t))
 	if *update {
 		if err := os.WriteFile(manualPath, []byte(generated), 0o644); err != nil {

@@ -2,7 +2,6 @@ package settings
 
 import (
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -56,10 +55,7 @@ const pagerEntry = `"Destinations": [{"Name": "pagerduty", "Type": "pagerduty", 
 // parseWithPager returns valid settings with a LAM, a pager and the given keys.
 func parseWithPager(t *testing.T, keys string) *Cluster {
 	t.Helper()
-	c, faults := ParseCluster("f", []byte(with(pagerEntry+keys)), Options{Dir: t.TempDir()})
-	if len(faults) > 0 {
-		t.Fatal(faults)
-	}
+	c := mustParse(t, with(pagerEntry+keys), Options{Dir: t.TempDir()})
 	return c
 }
 
@@ -158,10 +154,7 @@ func TestAnEditOfAWindowsObjectOrEndAffectsThePager(t *testing.T) {
 }
 
 func TestTheManualsWindowsMuteThePagerAtTheRightTimes(t *testing.T) {
-	page, err := os.ReadFile("../../docs/noise.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := readManual(t, "noise")
 
 	for _, c := range []struct {
 		heading          string
@@ -171,11 +164,11 @@ func TestTheManualsWindowsMuteThePagerAtTheRightTimes(t *testing.T) {
 		{heading: "Page only outside office hours", lastPeriod: "Fri 08:00 to Fri 18:00 (10 h)", endsWithMonitors: true},
 		{heading: "Page only in office hours", lastPeriod: "Fri 18:00 to Mon 08:00 (62 h)"},
 	} {
-		recipe := regexp.MustCompile("(?s)# " + c.heading + ".*?```jsonc(.*?)```").FindSubmatch(page)
+		recipe := regexp.MustCompile("(?s)# " + c.heading + ".*?```jsonc(.*?)```").FindStringSubmatch(page)
 		if recipe == nil {
 			t.Fatalf("docs/noise.md has no recipe %q", c.heading)
 		}
-		cluster := parseWithPager(t, string(recipe[1]))
+		cluster := parseWithPager(t, recipe[1])
 		plans := MutePlans(cluster.MuteWindows)
 		if warnings := windowWarnings(cluster); len(warnings) > 0 || len(plans) != 1 {
 			t.Fatalf("%s: got %d plans and the warnings %q", c.heading, len(plans), warnings)

@@ -6,24 +6,22 @@ import (
 )
 
 func TestWhatDoesNotFitApiSDKIsTold(t *testing.T) {
-	runBroken(t, goodCluster, []broken{
-		{`"scom1"`, `"scom1", "Api": "sdk"`, nil},
-		{`"scom1"`, `"scom1:5724", "Api": "SDK"`, nil},
-		{`"scom1"`, `"[fd00::1]", "Api": "sdk"`, nil},
-		{`"scom1"`, `"scom1", "Api": "soap"`, []string{`SCC.json:3: ScomServers[0].Api: "soap" is not a valid value (accepted: rest, sdk)`}},
-		{`"scom1"`, `"", "Api": "sdk", "Url": "https://gateway:8087/OperationsManager"`, []string{
+	runBrokenClusters(t, []broken{
+		replaced(`"scom1"`, `"scom1", "Api": "sdk"`),
+		replaced(`"scom1"`, `"scom1:5724", "Api": "SDK"`),
+		replaced(`"scom1"`, `"[fd00::1]", "Api": "sdk"`),
+		replaced(`"scom1"`, `"scom1", "Api": "soap"`,
+			`SCC.json:3: ScomServers[0].Api: "soap" is not a valid value (accepted: rest, sdk)`),
+		replaced(`"scom1"`, `"", "Api": "sdk", "Url": "https://gateway:8087/OperationsManager"`,
 			`SCC.json:3: ScomServers[0].ScomAddressHost: is empty: with Api sdk it is the management server`,
-			`SCC.json:3: ScomServers[0].Url: is only used with Api rest, also for an SDK gateway: remove it, or remove Api`,
-		}},
-		{`"scom1"`, `"scom1:443", "Api": "sdk", "Auth": "kerberos", "CaFile": "ca.pem"`, []string{
+			`SCC.json:3: ScomServers[0].Url: is only used with Api rest, also for an SDK gateway: remove it, or remove Api`),
+		replaced(`"scom1"`, `"scom1:443", "Api": "sdk", "Auth": "kerberos", "CaFile": "ca.pem"`,
 			`SCC.json:3: ScomServers[0].ScomAddressHost: "scom1:443" is not a management server's name: the SDK has one port, 5724 (accepted: HOST)`,
 			`SCC.json:3: ScomServers[0].CaFile: is only used with Api rest: remove it`,
 			`SCC.json:3: ScomServers[0].Auth: is only used with Api rest: the SDK takes UserId and Password, or with WinAuthOverride the service's own account (accepted: network)`,
-		}},
-		{`"Password": "env:SCOM"`, `"Api": "sdk"`, []string{`SCC.json:3: ScomServers[0].Password: is empty (accepted: ` + AcceptedSecretForms + `)`}},
-	}, func(text string) (Faults, Warnings) {
-		c, faults := ParseCluster("SCC.json", []byte(text), Options{Dir: "/etc/sc", GOOS: "linux"})
-		return faults, c.Warnings
+		),
+		replaced(`"Password": "env:SCOM"`, `"Api": "sdk"`,
+			`SCC.json:3: ScomServers[0].Password: is empty (accepted: `+AcceptedSecretForms+`)`),
 	})
 }
 

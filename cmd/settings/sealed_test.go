@@ -1,55 +1,19 @@
 package settings
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 const sealedPassword = "hunter2 of SCOM: ü"
 
-// machine is a folder with a key file, and the public half of the key.
-func machine(t *testing.T) (dir, public string) {
-	t.Helper()
-	dir = t.TempDir()
-	text, public, err := NewSecretKey(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, SecretKeyFileName), text, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return dir, public
-}
-
-func sealFor(t *testing.T, publics ...string) string {
-	t.Helper()
-	var sealed string
-	for _, p := range publics {
-		r, err := ParseRecipient(p)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if sealed, err = Seal(sealedPassword, r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return sealed
-}
-
 func TestASealedSecretOpensWhereItsKeyIs(t *testing.T) {
-	dir, public := machine(t)
-	other, otherPublic := machine(t)
-	a, errA := ParseRecipient(public)
-	b, errB := ParseRecipient(otherPublic)
-	both, err := Seal(sealedPassword, a, b)
-	if err := errors.Join(errA, errB, err); err != nil {
-		t.Fatal(err)
-	}
+	dir, other := t.TempDir(), t.TempDir()
+	key := rotated(t, dir)
+	both := sealedValue(t, sealedPassword, key, rotated(t, other))
 	for _, on := range []string{dir, other} {
 		s, err := ParseSecret(both, on)
 		if err != nil {
@@ -62,16 +26,16 @@ func TestASealedSecretOpensWhereItsKeyIs(t *testing.T) {
 			t.Errorf("printed: %s", shown)
 		}
 	}
-	if strings.Contains(both, "hunter2") || both == sealFor(t, public) {
+	if strings.Contains(both, "hunter2") || both == sealedValue(t, sealedPassword, key) {
 		t.Error("the secret is not sealed")
 	}
 }
 
 // What cannot be opened says which file is meant and what to do; neither the key nor the secret is ever in it.
 func TestWhatCannotBeOpenedSaysWhy(t *testing.T) {
-	dir, public := machine(t)
-	stranger, _ := machine(t)
-	sealed := sealFor(t, public)
+	dir, stranger := t.TempDir(), t.TempDir()
+	rotated(t, stranger)
+	sealed := sealedValue(t, sealedPassword, rotated(t, dir))
 	keyFile := func(text string) string {
 		d := t.TempDir()
 		if err := os.WriteFile(filepath.Join(d, SecretKeyFileName), []byte(text), 0o600); err != nil {
@@ -107,8 +71,7 @@ func TestWhatCannotBeOpenedSaysWhy(t *testing.T) {
 
 // What somebody took for an order to seal is hidden as any bare password is.
 func TestWhatOnlyLooksSealedIsHidden(t *testing.T) {
-	_, public := machine(t)
-	sealed := sealFor(t, public)
+	sealed := sealedValue(t, sealedPassword, rotated(t, t.TempDir()))
 	got := string(Masked([]byte(`{"AuthTokenCode": "sealed:hunter2", "ScomServers": [{"Password": "` + sealed + `"}]}`)))
 	if strings.Contains(got, "hunter2") || !strings.Contains(got, sealed) {
 		t.Errorf("shown: %s", got)

@@ -1,11 +1,8 @@
 package settings
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 const manySecrets = `{
@@ -126,21 +123,15 @@ func TestSettingASecretKeepsCommentsAndLayout(t *testing.T) {
 // sealers makes a key in dir, and returns what secret set and secret seal would write.
 func sealers(t *testing.T, dir string) (set, seal func(secret string) string) {
 	t.Helper()
-	file, public, err := NewSecretKey(time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, SecretKeyFileName), file, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	to, _ := ParseRecipient(public)
-	must := func(reference string, err error) string {
+	key := rotated(t, dir)
+	set = func(secret string) string {
+		reference, err := SealForSecretSet(secret, key)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return reference
 	}
-	return func(s string) string { return must(SealForSecretSet(s, to)) }, func(s string) string { return must(Seal(s, to)) }
+	return set, func(secret string) string { return sealedValue(t, secret, key) }
 }
 
 // The command sees only masked settings. Two channels of Slack have one address, which does not tell their hidden secrets apart.

@@ -53,10 +53,7 @@ func TestAKeytabIsNamedByItsPlaceInTheSettings(t *testing.T) {
 		{"ScomAddressHost": "scom1", "Priority": 2, "Domain": "D.COM", "UserId": "u", "Password": "plain:p"},
 		{"ScomAddressHost": "scom2", "Priority": 1, "Domain": "D.COM", "UserId": "u",
 			"Auth": "kerberos", "KeytabFile": "scom.keytab"}]}`
-	cfg, faults := ParseCluster("settings.json", []byte(text), Options{Dir: dir})
-	if err := faults.Err(); err != nil {
-		t.Fatal(err)
-	}
+	cfg := mustParse(t, text, Options{Dir: dir})
 	const want = "ScomServers[1].KeytabFile"
 	if got := cfg.LocalSecrets(); len(got) != 1 || got[0].Key != want {
 		t.Errorf("got %+v, want %s", got, want)

@@ -51,10 +51,7 @@ const siteWithSecrets = `{
 func siteWith(t *testing.T, dir, password string, edit ...string) *Cluster {
 	t.Helper()
 	text := strings.ReplaceAll(strings.NewReplacer(edit...).Replace(siteWithSecrets), "PASSWORD", password)
-	c, faults := ParseCluster("", []byte(text), Options{Dir: dir})
-	if len(faults) > 0 {
-		t.Fatal(faults)
-	}
+	c := mustParse(t, text, Options{Dir: dir})
 	return c
 }
 

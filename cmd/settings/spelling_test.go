@@ -18,10 +18,7 @@ const (
 )
 
 func TestKeysInAnyCaseAndSingleValuesAreNoChange(t *testing.T) {
-	cfg, faults := ParseCluster("f", []byte(typedSettings), Options{})
-	if len(faults) > 0 {
-		t.Fatal(faults)
-	}
+	cfg := mustParse(t, typedSettings, Options{})
 	if d := cfg.Destinations[0]; len(d.Computers) != 1 || d.Mapping["url"] != "host" || len(cfg.SeverityMap) != 1 {
 		t.Errorf("got the Computers %q, the Mapping %q and the SeverityMap %v", d.Computers, d.Mapping, cfg.SeverityMap)
 	}

@@ -21,14 +21,11 @@ const (
 )
 
 func TestWhoIsSentEvents(t *testing.T) {
-	c, faults := ParseCluster("f", []byte(withEvents(throughSDK, sharedParts+`"Destinations": [
+	c := mustParse(t, withEvents(throughSDK, sharedParts+`"Destinations": [
 		{"Name": "second", "Groups": ["SQL servers"]},
 		{"Name": "hook", `+hookAt+`},
 		{"Name": "both", `+hookAt+`, "Streams": ["alerts", "events"], "EventFilter": "", "EventMapping": {"what": "source"}, "PreviousName": "old"},
-		{"Name": "azure", `+azureAt+`, "Streams": ["events"], "EventStream": "Custom-E", "Computers": ["sql*"]}]`)), Options{})
-	if len(faults) > 0 {
-		t.Fatal(faults)
-	}
+		{"Name": "azure", `+azureAt+`, "Streams": ["events"], "EventStream": "Custom-E", "Computers": ["sql*"]}]`), Options{})
 	var got []string
 	for _, d := range c.Pipelines() {
 		got = append(got, fmt.Sprintf("%s %q %v %v key %q", d.Pipeline(), d.Filter, d.Mapping, d.Computers, d.Shape().KeyField))

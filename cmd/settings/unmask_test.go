@@ -80,10 +80,7 @@ func TestExamineNamesWhatIsMissingOnThisMachine(t *testing.T) {
 		"Password": "env:SC_TEST_NOT_SET"}],
 	"MoogServers": [{"MoogUrl": "https://moog/",
 		"MoogPublicKey": "absent.crt"}]}`
-	c, faults := ParseCluster("f", []byte(text), Options{Dir: t.TempDir()})
-	if err := faults.Err(); err != nil {
-		t.Fatal(err)
-	}
+	c := mustParse(t, text, Options{Dir: t.TempDir()})
 	got := c.CheckLocalFiles("f")
 	if len(got) != 2 || got[0].Line != 2 || got[0].Key != "ScomServers[0].Password" || got[1].Line != 4 || got[1].Key != "MoogServers[0].MoogPublicKey" {
 		t.Errorf("got\n%v\nwant the password on line 2 and the certificate on line 4", got)

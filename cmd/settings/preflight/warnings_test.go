@@ -1,7 +1,6 @@
 package preflight
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -125,7 +124,7 @@ func TestCheckNamesAMaskInAFilter(t *testing.T) {
 
 // check names key and line of what cannot be opened, and warns of a key that others can read or that is saved with what it opens.
 func TestCheckKnowsSealedSecrets(t *testing.T) {
-	dir := t.TempDir()
+	b := newBench(t)
 	keyText, public, keyErr := settings.NewSecretKey(time.Now())
 	recipient, parseErr := settings.ParseRecipient(public)
 	if err := errors.Join(keyErr, parseErr); err != nil {
@@ -135,44 +134,28 @@ func TestCheckKnowsSealedSecrets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	put := func(name, text string) {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	nodeFile := func(data string) string {
-		return fmt.Sprintf(`{"NodeID": "n1", "Role": "Primary", "ListenAddress": "127.0.0.1:18085", "ClusterAddress": "127.0.0.1:18086", "DataDir": %q,
-			"Members": [{"NodeID": "n1", "Role": "Primary", "ClusterAddress": "127.0.0.1:18086"}]}`, data)
-	}
-	put(settings.SecretKeyFileName, string(keyText))
-	put("node.json", nodeFile("data"))
-	put(settings.ClusterFileName, "{\n\"ScomServers\": [{\"ScomAddressHost\": \"s\", \"UserId\": \"u\",\n\"Password\": \""+sealed+
-		"\"}],\n\"MoogServers\": [{\"MoogUrl\": \"https://m/e\"}]}")
-	check := func() string {
-		report := Check(filepath.Join(dir, "node.json"), "", nil)
-		var out bytes.Buffer
-		report.Print(&out)
-		return out.String()
-	}
-	if out := check(); strings.Contains(out, "Password") {
+	key := b.file(settings.SecretKeyFileName, string(keyText), 0o600)
+	b.clusterKeys("file:pw", sealed)
+	if _, out := b.check(); strings.Contains(out, "Password") {
 		t.Errorf("check finds something in a good sealed secret:\n%s", out)
 	}
-	put("node.json", nodeFile("."))
-	if out := check(); !strings.Contains(out, "warning: ") || !strings.Contains(out, "is in DataDir") {
+	b.node = strings.Replace(b.node, `"data"`, `"."`, 1)
+	if _, out := b.check(); !strings.Contains(out, "warning: ") || !strings.Contains(out, "is in DataDir") {
 		t.Errorf("check says nothing of a key in DataDir:\n%s", out)
 	}
-	key := filepath.Join(dir, settings.SecretKeyFileName)
+
 	if runtime.GOOS != "windows" {
 		if err := os.Chmod(key, 0o644); err != nil {
 			t.Fatal(err)
 		}
-		if out := check(); !strings.Contains(out, "other accounts on this machine can read "+key) {
+		if _, out := b.check(); !strings.Contains(out, "other accounts on this machine can read "+settings.SecretKeyFileName) {
 			t.Errorf("check says nothing of a key that everybody can read:\n%s", out)
 		}
 	}
 	os.Remove(key)
-	want := "error: " + filepath.Join(dir, settings.ClusterFileName) + ":3: ScomServers[0].Password: open the sealed secret: there is no key file " + key
-	if out := check(); !strings.Contains(out, want) {
+	want := "error: SCOMConnectorConfig.json:3: ScomServers[0].Password: open the sealed secret: there is no key file " +
+		settings.SecretKeyFileName
+	if _, out := b.check(); !strings.Contains(out, want) {
 		t.Errorf("got\n%s\nwant %s", out, want)
 	}
 }
