@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"scomconnector/cluster"
-	"scomconnector/publisher/publishertest"
 	"scomconnector/test/pipenet"
 	"scomconnector/test/testmain"
 )
@@ -27,25 +26,14 @@ func TestAReceiverThatCannotDropDuplicatesGetsTheNoLeaderAlarmOnce(t *testing.T)
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				wire, lam, dir := pipenet.New(), publishertest.New(publishertest.Options{}), t.TempDir()
-				lamPort, err := wire.Listen("lam:80")
-				if err != nil {
-					t.Fatal(err)
-				}
-				lam.Serve(lamPort)
-				defer lam.Close()
-				hookPort, err := wire.Listen("hook:80")
-				if err != nil {
-					t.Fatal(err)
-				}
+				wire, dir := pipenet.New(), t.TempDir()
+				lam := serveReceiver(t, wire, "lam:80")
 				var requests atomic.Int32
-				hook := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				serveHandler(t, wire, "hook:80", func(w http.ResponseWriter, r *http.Request) {
 					_, _ = io.Copy(io.Discard, r.Body)
 					requests.Add(1)
 					_, _ = io.WriteString(w, "ok")
-				})}
-				go func() { _ = hook.Serve(hookPort) }()
-				defer hook.Close()
+				})
 
 				f := newFakeCluster(t, 3, "secondary", "primary").seeded(`"Destinations": [{"Name": "hook", "Url": "http://hook:80/x", ` + c.keys + `}],`)
 				live := func(what string, lasts time.Duration, want int32) {

@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"context"
 	"fmt"
 	"math"
 	"os"
@@ -141,9 +140,7 @@ func TestTheLeaderAsksForEveryMembersCertificates(t *testing.T) {
 		f.answer("secondary", ends(3))
 		f.answer("witness", health.Certificate{})
 		n := nodeOf(f, nil)
-		ctx, cancel := context.WithCancel(context.Background())
-		done := make(chan struct{})
-		go func() { defer close(done); n.certs.run(ctx) }()
+		defer inBackground(n.certs.run)()
 		raised := func() (kinds []string) {
 			for _, a := range n.certs.alarms(nil) {
 				if a.Raised {
@@ -181,8 +178,6 @@ func TestTheLeaderAsksForEveryMembersCertificates(t *testing.T) {
 		if got := raised(); len(got) > 0 {
 			t.Errorf("renewed between two terms: raised %q", got)
 		}
-		cancel()
-		<-done
 	})
 }
 

@@ -18,11 +18,11 @@ func TestARewindSendsAgainWhatWasSaid(t *testing.T) {
 		defer s.end()
 		d := s.cursors()
 		s.deliver(t, 20)
-		s.pass(10 * time.Minute)
+		pass(10 * time.Minute)
 		to := time.Now()
-		s.pass(time.Second)
+		pass(time.Second)
 		s.deliver(t, 30)
-		s.pass(2 * time.Minute)
+		pass(2 * time.Minute)
 
 		shown := d.List(to)
 		if len(shown) != 1 || shown[0].Again != 30 || shown[0].Remembered != 50 || shown[0].Rewinds != 0 || !shown[0].Cursor.After(to) {
@@ -36,7 +36,7 @@ func TestARewindSendsAgainWhatWasSaid(t *testing.T) {
 			t.Errorf("got %+v, %v", back, err)
 		}
 		s.await(t, "30 again", func() bool { return s.lam.Counts().Events == 80 })
-		s.pass(5 * time.Minute)
+		pass(5 * time.Minute)
 		if c := s.lam.Counts(); c.Duplicates != 30 || d.List(time.Time{})[0].Rewinds != 1 {
 			t.Errorf("%d came again, want 30; shown is %+v", c.Duplicates, d.List(time.Time{}))
 		}

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -49,9 +48,8 @@ func TestFailedHandshakesAreCountedByCause(t *testing.T) {
 			d.put("crt", cert)
 			d.put("key", key)
 			d.put("ca", ca.pem())
-			at := func(name string) string { return filepath.Join(d.dir, name) }
 			n := nodeOf(newFakeCluster(t, 2, "primary", "primary").seeded(""), nil)
-			n.opts.Node.Tls = settings.Tls{CertFile: at("crt"), KeyFile: at("key"), CaFile: at("ca"), RequireClientCert: true}
+			n.opts.Node.Tls = settings.Tls{CertFile: d.path("crt"), KeyFile: d.path("key"), CaFile: d.path("ca"), RequireClientCert: true}
 			server, err := n.newAPIServer()
 			if err != nil {
 				t.Fatal(err)

@@ -28,7 +28,7 @@ func TestOneUnreadableSecretStopsNoOtherDestination(t *testing.T) {
 		s := newRewindSiteWith(t, hook)
 		defer s.end()
 		s.deliver(t, 20)
-		s.pass(time.Minute)
+		pass(time.Minute)
 		v := s.n.status().Verdict
 		wantText(t, "the first line", v.Text, "hook", "SC_TEST_HOOK_KEY is not set")
 		wantCause(t, "the first line", v.Text, alert.CauseDestinationUnusable)
@@ -37,7 +37,7 @@ func TestOneUnreadableSecretStopsNoOtherDestination(t *testing.T) {
 		}
 		t.Setenv("SC_TEST_HOOK_KEY", "sesame")
 		s.await(t, "all of them at the hook", func() bool { return s.hook.Counts().Events == 20 })
-		s.pass(10 * time.Second)
+		pass(10 * time.Second)
 		if v := s.n.status().Verdict; v.Level != v1.OK {
 			t.Errorf("afterwards the page says %s", v.Text)
 		}
@@ -57,7 +57,7 @@ func TestAnUnreadableSecretOfASpareStopsNothing(t *testing.T) {
 			t.Errorf("the page is %s: %s", v.Level, v.Text)
 		}
 		t.Setenv("SC_TEST_LAM_PASSWORD", "sesame")
-		s.pass(10 * time.Second)
+		pass(10 * time.Second)
 		s.group.RaiseAll(make([]scomtest.Alert, 1))
 		s.await(t, "the next one at the first LAM", func() bool { return s.hook.Counts().Events == 1 })
 	})
@@ -83,33 +83,20 @@ func TestAnUnreadableSecretOfAConsoleStopsNothing(t *testing.T) {
 func TestADestinationThatHangsDelaysNoAlarmElsewhere(t *testing.T) {
 	t.Setenv("SC_TEST_HOOK_KEY", "sesame")
 	synctest.Test(t, func(t *testing.T) {
-		wire, hangs, works := pipenet.New(), publishertest.New(publishertest.Options{}), publishertest.New(publishertest.Options{})
-		for addr, l := range map[string]*publishertest.Receiver{"lam:80": hangs, "hook:80": works} {
-			ln, err := wire.Listen(addr)
-			if err != nil {
-				t.Fatal(err)
-			}
-			l.Serve(ln)
-			defer l.Close()
-		}
+		wire := pipenet.New()
+		hangs, works := serveReceiver(t, wire, "lam:80"), serveReceiver(t, wire, "hook:80")
 		hangs.SetFaults(publishertest.Faults{Hang: true})
 		f := newFakeCluster(t, 3, "secondary", "primary")
-		f.mu.Lock()
 		spare := `"MoogServers": [{"MoogUrl": "http://lam2:80/events", "Username": "u", "Password": "env:SC_TEST_NO_PASSWORD"}, {`
 		text := strings.Replace(settingsText(hook), `"MoogServers": [{`, spare, 1)
-		f.apply(state.SetConfig{Text: []byte(text), At: time.Now()})
-		f.mu.Unlock()
+		f.withSettings(text)
 		f.lead("", "")
-		defer runAlarms(nodeOf(f, wire.Dialer("secondary")))()
+		defer inBackground(nodeOf(f, wire.Dialer("secondary")).alarms.Run)()
 		pass(defaultPatience + 5*time.Second)
-		if got, _ := alarmsAt(works); len(got) != 1 {
-			t.Errorf("it was told %d times, want once", len(got))
-		}
+		wantAlarms(t, works, "while the other one hangs", 5)
 		hangs.SetFaults(publishertest.Faults{})
 		pass(2 * time.Minute)
-		if got, _ := alarmsAt(hangs); len(got) != 1 { // although a spare's password cannot be read
-			t.Errorf("the other one was told %d times later, want once", len(got))
-		}
+		wantAlarms(t, hangs, "later, although a spare's password cannot be read", 5)
 	})
 }
 
@@ -118,23 +105,17 @@ func TestADestinationThatHangsDelaysNoAlarmElsewhere(t *testing.T) {
 func TestOneEventAtATimeIsRecordedSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newRewindSiteWith(t, `"Destinations": [{"Name": "one", "Type": "webhook", "Url": "http://one:80/", "Body": "object"}],`)
-		defer s.pass(time.Second) // the last request ends
+		defer pass(time.Second) // the last request ends
 		defer s.end()
 		var taken atomic.Int64
-		slow := &http.Server{Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		serveHandler(t, s.wire, "one:80", func(_ http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body)
 			<-time.After(100 * time.Millisecond)
 			taken.Add(1)
-		}), ReadHeaderTimeout: time.Minute}
-		ln, err := s.wire.Listen("one:80")
-		if err != nil {
-			t.Fatal(err)
-		}
-		go slow.Serve(ln)
-		defer slow.Close()
+		})
 		s.group.RaiseAll(make([]scomtest.Alert, 300))
 		for range 25 {
-			s.pass(time.Second)
+			pass(time.Second)
 			recorded := int64(0)
 			for _, p := range s.n.state.Pipelines() {
 				if p.Name == "alerts/one" {
@@ -163,7 +144,7 @@ func TestADestinationThatHangsDelaysNoChangeOfSettings_Slow(t *testing.T) {
 		s.hook.SetFaults(publishertest.Faults{Hang: true})
 		s.group.RaiseAll(make([]scomtest.Alert, 1))
 		for range 10 { // at any moment of a try
-			s.pass(2*time.Minute + 7*time.Second)
+			pass(2*time.Minute + 7*time.Second)
 			c := s.n.state.Config()
 			res, err := s.n.coord.Propose(t.Context(), state.SetConfig{ExpectedVersion: c.Version, Text: append(c.Text, ' '), At: time.Now()})
 			if err != nil || res.Err != nil {
@@ -171,7 +152,7 @@ func TestADestinationThatHangsDelaysNoChangeOfSettings_Slow(t *testing.T) {
 			}
 			before := s.lam.Counts().Events
 			s.group.RaiseAll(make([]scomtest.Alert, 1))
-			s.pass(5 * time.Second)
+			pass(5 * time.Second)
 			if got := s.lam.Counts().Events - before; got != 1 {
 				t.Errorf("%d alerts within 5 s of the change, want 1", got)
 			}
@@ -186,7 +167,7 @@ func TestGroupsThatSCOMDoesNotKnowStopOneDestination(t *testing.T) {
 		s := newRewindSiteOf(t, scomtest.Options{Version: "2019UR1"}, strings.Replace(hook, `"Body"`, `"Groups": ["SQL"], "Body"`, 1))
 		defer s.end()
 		s.deliver(t, 20)
-		s.pass(10 * time.Minute)
+		pass(10 * time.Minute)
 		v := s.n.status().Verdict
 		wantText(t, "the first line", v.Sentence(), "hook", alert.CauseGroupsUnsupported.Remedy())
 		wantCause(t, "the first line", v.Text, alert.CauseDestinationUnusable)

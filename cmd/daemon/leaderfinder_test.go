@@ -1,11 +1,9 @@
 package daemon
 
 import (
-	"context"
 	"encoding/json"
 	"net/http"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -31,40 +29,18 @@ type standby struct {
 func withStandby(t *testing.T, members int, f func(t *testing.T, s *standby)) {
 	synctest.Test(t, func(t *testing.T) {
 		wire := pipenet.New()
-		s := &standby{fake: newFakeCluster(t, members, "secondary", "primary").seeded(""), lam: publishertest.New(publishertest.Options{})}
+		s := &standby{fake: newFakeCluster(t, members, "secondary", "primary").seeded(""), lam: serveReceiver(t, wire, "lam:80")}
 		s.node = nodeOf(s.fake, wire.Dialer("secondary"))
-		ln, err := wire.Listen("lam:80")
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.lam.Serve(ln)
-		defer s.lam.Close()
-		if ln, err = wire.Listen("primary:8085"); err != nil {
-			t.Fatal(err)
-		}
-		api := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		serveHandler(t, wire, "primary:8085", func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path != "/leader" || !s.primaryLeads.Load() {
 				w.WriteHeader(http.StatusServiceUnavailable)
 			}
-		})}
-		go api.Serve(ln)
-		defer api.Close()
-		var running sync.WaitGroup
-		defer running.Wait()
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		running.Go(func() { s.leaderFinder.run(ctx) })
-		running.Go(func() { s.alarms.Run(ctx) })
+		})
+		defer inBackground(s.leaderFinder.run)()
+		defer inBackground(s.alarms.Run)()
 		pass(time.Minute + 100*time.Millisecond)
 		f(t, s)
 	})
-}
-
-func (s *standby) wantAlarms(t *testing.T, when string, severities ...int) {
-	t.Helper()
-	if got, _ := alarmsAt(s.lam); !slices.Equal(got, severities) {
-		t.Errorf("%s: the LAM has got alarms of severity %v, want %v", when, got, severities)
-	}
 }
 
 func TestANodeThatSeesAnotherOneLeadReportsNoOutage(t *testing.T) {
@@ -91,20 +67,20 @@ func TestANodeThatSeesAnotherOneLeadReportsNoOutage(t *testing.T) {
 				}
 				wantText(t, "the verdict", s.status().Verdict.Text, "primary", "certificate has expired")
 				wantCause(t, "the verdict", s.status().Verdict.Text, alert.CauseLeaderElsewhere)
-				s.wantAlarms(t, "while the Primary leads")
+				wantAlarms(t, s.lam, "while the Primary leads")
 
 				leads(s, false)
 				pass(defaultPatience - time.Second)
 				if got := s.status().Verdict; got.Level != v1.Stopped {
 					t.Errorf("once nobody leads: %s %q, want stopped", got.Level, got.Text)
 				}
-				s.wantAlarms(t, "within OutageAlertAfter")
+				wantAlarms(t, s.lam, "within OutageAlertAfter")
 				pass(5 * time.Second)
-				s.wantAlarms(t, "OutageAlertAfter after the Primary has stopped", 5)
+				wantAlarms(t, s.lam, "OutageAlertAfter after the Primary has stopped", 5)
 
 				leads(s, true)
 				pass(stableTerm + 3*time.Second)
-				s.wantAlarms(t, "once it leads again", 5, 0)
+				wantAlarms(t, s.lam, "once it leads again", 5, 0)
 			})
 		})
 	}
@@ -119,7 +95,7 @@ func TestShortTermsDoNotRestartTheWaitForTheAlarm(t *testing.T) {
 			s.fake.lead("primary", cluster.CauseLeaderLost)
 			pass(3 * time.Second)
 		}
-		s.wantAlarms(t, "after six minutes of short terms", 5)
+		wantAlarms(t, s.lam, "after six minutes of short terms", 5)
 		for _, e := range s.lam.Received() {
 			var event struct{ Description string }
 			if err := json.Unmarshal(e.Body, &event); err != nil || !wordingtest.HasAction(event.Description, alert.CauseFlapping) {
@@ -127,7 +103,7 @@ func TestShortTermsDoNotRestartTheWaitForTheAlarm(t *testing.T) {
 			}
 		}
 		pass(stableTerm)
-		s.wantAlarms(t, "once a term has lasted", 5, 0)
+		wantAlarms(t, s.lam, "once a term has lasted", 5, 0)
 	})
 }
 
@@ -171,6 +147,6 @@ func TestALeaderWhoseEtcdRefusesWritesSendsTheAlarm(t *testing.T) {
 		s.fake.view.Stall = cluster.Stall{Text: "etcd is full", Remedy: "free it"}
 		s.fake.mu.Unlock()
 		pass(defaultPatience + 5*time.Second)
-		s.wantAlarms(t, "after OutageAlertAfter", 5)
+		wantAlarms(t, s.lam, "after OutageAlertAfter", 5)
 	})
 }

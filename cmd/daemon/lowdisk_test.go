@@ -1,8 +1,6 @@
 package daemon
 
 import (
-	"context"
-	"net"
 	"net/http"
 	"slices"
 	"testing"
@@ -10,15 +8,16 @@ import (
 	"time"
 
 	"scomconnector/cluster"
+	"scomconnector/test/pipenet"
 )
 
-// reachable answers as SCOM and as every LAM, as far as a node looks at them without logging on.
-func reachable(t *testing.T) func(ctx context.Context, network, addr string) (net.Conn, error) {
-	wire := newPipes()
-	server := http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) })}
-	go server.Serve(wire) //nolint:errcheck // it ends with the test
-	t.Cleanup(func() { server.Close() })
-	return wire.dial
+// reachable answers as SCOM and as the LAM, as far as a node looks at them without logging on.
+func reachable(t *testing.T) dialer {
+	wire := pipenet.New()
+	for _, addr := range []string{"scom:80", "lam:80"} {
+		serveHandler(t, wire, addr, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) })
+	}
+	return wire.Dialer("node")
 }
 
 // A leader whose disk is nearly full hands over while it can, but to no node that is worse off.
@@ -40,7 +39,7 @@ func TestALeaderWhoseDiskIsNearlyFullHandsOverToOneThatHasRoom(t *testing.T) {
 			f.change("secondary", func(m *cluster.MemberView) { m.SpaceWarning = c.own })
 			f.change("primary", func(m *cluster.MemberView) { m.SpaceWarning = c.others })
 			f.answer("primary", c.theirs)
-			caretaken(t, nodeOf(f, reachable(t)))
+			defer inBackground(nodeOf(f, reachable(t)).failover.Run)()
 			pass(25 * time.Second)
 			if got := f.handedOver(); !slices.Equal(got, c.want) {
 				t.Errorf("%s: transfers %q, want %q", name, got, c.want)
@@ -56,7 +55,7 @@ func TestNoFailbackToANodeWhoseDiskIsNearlyFull(t *testing.T) {
 		f.answer("primary", fit(1))
 		f.change("primary", func(m *cluster.MemberView) { m.SpaceWarning = "the disk that holds DataDir has only 40 MB left" })
 		n := nodeOf(f, nil)
-		caretaken(t, n)
+		defer inBackground(n.failover.Run)()
 		pass(2 * time.Second)
 		if got := n.failover.FailbackStatus(); got.Blocker != "primary: the disk that holds DataDir has only 40 MB left" {
 			t.Errorf("got %+v", got)

@@ -2,7 +2,9 @@ package daemon
 
 import (
 	"context"
+	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -17,6 +19,7 @@ import (
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/poller/kit/wording"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/pipenet"
 	"scomconnector/test/testmain"
 )
 
@@ -26,37 +29,6 @@ const defaultPatience = 5 * time.Minute
 // stableTerm is how long a term must last to end an outage.
 const stableTerm = 10 * time.Second
 
-// pipes is a listener in memory: in a bubble real sockets do not settle.
-type pipes struct {
-	queue chan net.Conn
-	done  chan struct{}
-}
-
-func newPipes() *pipes { return &pipes{make(chan net.Conn), make(chan struct{})} }
-
-func (p *pipes) Accept() (net.Conn, error) {
-	select {
-	case c := <-p.queue:
-		return c, nil
-	case <-p.done:
-		return nil, net.ErrClosed
-	}
-}
-
-func (p *pipes) Close() error   { close(p.done); return nil }
-func (p *pipes) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 80} }
-
-func (p *pipes) dial(ctx context.Context, _, _ string) (net.Conn, error) {
-	near, far := net.Pipe()
-	select {
-	case p.queue <- far:
-		return near, nil
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-}
-
-// told lists what the LAM has got of the alarm: severities and signatures.
 func alarmsAt(l *publishertest.Receiver) (severities []int, ids []string) {
 	for _, e := range l.Received() {
 		severities = append(severities, e.Severity)
@@ -67,19 +39,51 @@ func alarmsAt(l *publishertest.Receiver) (severities []int, ids []string) {
 	return severities, ids
 }
 
-// serveLAM starts a LAM that ends with the test.
-func serveLAM(t *testing.T) (*pipes, *publishertest.Receiver) {
-	wire, lam := newPipes(), publishertest.New(publishertest.Options{})
-	lam.Serve(wire)
-	t.Cleanup(lam.Close)
-	return wire, lam
+// wantAlarms compares the severities that the LAM has got, which must be those of one alarm.
+func wantAlarms(t *testing.T, lam *publishertest.Receiver, when string, severities ...int) {
+	t.Helper()
+	if got, ids := alarmsAt(lam); !slices.Equal(got, severities) || len(ids) > 1 {
+		t.Fatalf("%s: the LAM has got %v of %q, want %v of one alarm", when, got, ids, severities)
+	}
 }
 
-// runAlarms runs the node's alarms in the background. stop returns once they have ended.
-func runAlarms(n *node) (stop func()) {
+type dialer = func(ctx context.Context, network, addr string) (net.Conn, error)
+
+func listenAt(t *testing.T, wire *pipenet.Net, addr string) net.Listener {
+	t.Helper()
+	ln, err := wire.Listen(addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return ln
+}
+
+// serveReceiver starts a receiver that ends with the test.
+func serveReceiver(t *testing.T, wire *pipenet.Net, addr string) *publishertest.Receiver {
+	receiver := publishertest.New(publishertest.Options{})
+	receiver.Serve(listenAt(t, wire, addr))
+	t.Cleanup(receiver.Close)
+	return receiver
+}
+
+// serveHandler starts a server that ends with the test.
+func serveHandler(t *testing.T, wire *pipenet.Net, addr string, handler http.HandlerFunc) {
+	server := &http.Server{Handler: handler, ReadHeaderTimeout: time.Minute}
+	go server.Serve(listenAt(t, wire, addr))
+	t.Cleanup(func() { server.Close() })
+}
+
+// serveLAM starts the LAM of settingsText, on a network of its own.
+func serveLAM(t *testing.T) (dialer, *publishertest.Receiver) {
+	wire := pipenet.New()
+	return wire.Dialer("node"), serveReceiver(t, wire, "lam:80")
+}
+
+// inBackground starts run. stop cancels it, and returns once it has ended.
+func inBackground(run func(context.Context)) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { n.alarms.Run(ctx) })
+	running.Go(func() { run(ctx) })
 	return func() {
 		cancel()
 		running.Wait()
@@ -90,50 +94,44 @@ func runAlarms(n *node) (stop func()) {
 // connector was renamed meanwhile; and a LAM that is away gets it once it is back.
 func TestTheNoLeaderAlarmOutlivesTheProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		wire, lam := serveLAM(t)
+		dial, lam := serveLAM(t)
 		dir := t.TempDir()
 		f := newFakeCluster(t, 3, "secondary", "primary").seeded("")
 		f.lead("", "")
 		life := func() (end func()) {
-			n := nodeOf(f, wire.dial)
+			n := nodeOf(f, dial)
 			n.opts.Node.DataDir = dir
-			return runAlarms(n)
-		}
-		want := func(what string, severities ...int) {
-			t.Helper()
-			got, ids := alarmsAt(lam)
-			if !slices.Equal(got, severities) || len(ids) > 1 || len(ids) == 1 && ids[0] != "scomconnector::test::noleader" {
-				t.Fatalf("%s: the LAM has got %v of %q, want %v", what, got, ids, severities)
-			}
+			return inBackground(n.alarms.Run)
 		}
 		end := life()
 		lam.SetFaults(publishertest.Faults{Status: 503})
 		pass(defaultPatience + time.Minute)
-		want("while the LAM is away")
+		wantAlarms(t, lam, "while the LAM is away")
 		lam.SetFaults(publishertest.Faults{})
 		pass(40 * time.Second)
-		want("once it is back", 5)
+		wantAlarms(t, lam, "once it is back", 5)
 		end()
 		pass(time.Minute)
 		end = life()
 		pass(30 * time.Second)
-		want("after a restart", 5)
+		wantAlarms(t, lam, "after a restart", 5)
 		pass(defaultPatience)
-		want("OutageAlertAfter after a restart, within a quarter of an hour", 5)
+		wantAlarms(t, lam, "OutageAlertAfter after a restart, within a quarter of an hour", 5)
 		end()
 		f.lead("primary", cluster.CauseReelected)
 		f.seeded(`"ConnectorDescription": "x",`)
-		f.mu.Lock()
 		text := strings.Replace(settingsText(""), `"test"`, `"renamed"`, 1)
-		f.apply(state.SetConfig{ExpectedVersion: 2, Text: []byte(text), At: time.Now()})
-		f.mu.Unlock()
+		f.withSettings(text)
 		end = life()
 		pass(stableTerm + 2*time.Second)
-		want("once there is a leader", 5, 0)
+		wantAlarms(t, lam, "once there is a leader", 5, 0)
 		end()
 		end = life()
 		pass(time.Hour)
-		want("once it was cleared", 5, 0)
+		wantAlarms(t, lam, "once it was cleared", 5, 0)
+		if _, ids := alarmsAt(lam); ids[0] != "scomconnector::test::noleader" {
+			t.Errorf("the alarm is %s, want the name that it was raised under", ids[0])
+		}
 		end()
 	})
 }
@@ -143,10 +141,10 @@ func TestARestartedNodeSendsTheNoLeaderAlarmWithTheLastSettings_Slow(t *testing.
 	testmain.SkipUnlessReal(t)
 	for _, snapshot := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			wire, lam := serveLAM(t)
+			dial, lam := serveLAM(t)
 			dir := t.TempDir()
 			live := func(f *fakeCluster, d time.Duration) *node {
-				n := nodeOf(f, wire.dial)
+				n := nodeOf(f, dial)
 				n.opts.Node.DataDir = dir
 				n.settingsFile = newSettingsFile(n.opts)
 				n.status()
@@ -200,14 +198,13 @@ func TestTheAlarmsThatRelease070LeftOpenAreCleared(t *testing.T) {
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			wire, lam, dir := newPipes(), publishertest.New(publishertest.Options{}), t.TempDir()
-			lam.Serve(wire)
-			defer lam.Close()
+			dial, lam := serveLAM(t)
+			dir := t.TempDir()
 			if err := os.CopyFS(dir, os.DirFS("alarm/testdata/files/v0.7.0")); err != nil {
 				t.Fatal(err)
 			}
 			for range 2 { // the second start repeats no clear
-				n := nodeOf(newFakeCluster(t, 3, "primary", "primary").seeded(""), wire.dial)
+				n := nodeOf(newFakeCluster(t, 3, "primary", "primary").seeded(""), dial)
 				n.opts.Node.DataDir = dir
 				n.opts.ClusterText = []byte(settingsText(""))
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -234,16 +231,14 @@ func TestTheNoLeaderAlarmWaitsForOutageAlertAfterAndAtLeastAMinute(t *testing.T)
 		`"AmountOfTimeouts": 1,`:    defaultPatience,
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			wire, lam := serveLAM(t)
+			dial, lam := serveLAM(t)
 			f := newFakeCluster(t, 3, "secondary", "primary").seeded(more)
 			f.lead("", "")
-			defer runAlarms(nodeOf(f, wire.dial))()
+			defer inBackground(nodeOf(f, dial).alarms.Run)()
 			pass(want - time.Second)
-			before, _ := alarmsAt(lam)
+			wantAlarms(t, lam, fmt.Sprintf("with %q, before %v", more, want))
 			pass(3 * time.Second)
-			if after, _ := alarmsAt(lam); len(before) > 0 || !slices.Equal(after, []int{5}) {
-				t.Errorf("with %q: got %v before %v and %v after it, want one alarm after it", more, before, want, after)
-			}
+			wantAlarms(t, lam, fmt.Sprintf("with %q, after %v", more, want), 5)
 		})
 	}
 }
@@ -251,10 +246,10 @@ func TestTheNoLeaderAlarmWaitsForOutageAlertAfterAndAtLeastAMinute(t *testing.T)
 // A node that stops, or a leader that is lost for less than OutageAlertAfter, is no alarm.
 func TestAShortLackOfALeaderIsNotTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		wire, lam := serveLAM(t)
+		dial, lam := serveLAM(t)
 		f := newFakeCluster(t, 3, "secondary", "primary").seeded("")
-		n := nodeOf(f, wire.dial)
-		defer runAlarms(n)()
+		n := nodeOf(f, dial)
+		defer inBackground(n.alarms.Run)()
 		for range 5 {
 			f.lead("", "")
 			pass(defaultPatience - 10*time.Second)
@@ -264,9 +259,7 @@ func TestAShortLackOfALeaderIsNotTold(t *testing.T) {
 		n.stopping.Store(true)
 		f.lead("", "")
 		pass(2 * defaultPatience)
-		if got, _ := alarmsAt(lam); len(got) > 0 {
-			t.Errorf("the LAM has got %v", got)
-		}
+		wantAlarms(t, lam, "after short outages and a stop")
 	})
 }
 

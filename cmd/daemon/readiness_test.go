@@ -25,10 +25,8 @@ import (
 // A secret that cannot be read on this machine is a lack: the node could not log on. Which one is said, and never its content.
 func TestASecretThatCannotBeReadIsALack(t *testing.T) {
 	f := newFakeCluster(t, 2, "secondary", "primary")
-	f.mu.Lock()
 	text := strings.Replace(settingsText(`"AuthTokenRequired": true, "AuthTokenCode": "env:SC_TEST_NO_TOKEN",`), "plain:p", "env:SC_TEST_NO_PASSWORD", 1)
-	f.apply(state.SetConfig{Text: []byte(text), At: time.Now()})
-	f.mu.Unlock()
+	f.withSettings(text)
 	a := nodeOf(f, nil).failover.Prober.ProbeReadiness(t.Context())
 	wantText(t, "what it lacks", a.Problems(), "secondary could not log on to SCOM", "SC_TEST_NO_PASSWORD is not set",
 		"could not post to destination default", "SC_TEST_NO_TOKEN is not set")
@@ -42,12 +40,11 @@ func TestASecretOfASpareIsNoLack(t *testing.T) {
 	answers := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }))
 	defer answers.Close()
 	f := newFakeCluster(t, 2, "secondary", "primary")
-	f.mu.Lock()
-	f.apply(state.SetConfig{At: time.Now(), Text: []byte(`{"ScomServers": [
+	f.withSettings(`{"ScomServers": [
 		{"ScomAddressHost": "scom2", "Url": "http://scom2:80/OperationsManager", "Domain": "D", "UserId": "u2", "Password": "env:SC_TEST_NO_PASSWORD"},
 		{"ScomAddressHost": "scom", "Url": "http://scom:80/OperationsManager", "Domain": "D", "UserId": "u", "Password": "plain:p"}],
-		"MoogServers": [{"MoogUrl": "http://lam2:80/events", "Username": "u", "Password": "env:SC_TEST_NO_PASSWORD"}, {"MoogUrl": "http://lam:80/events"}], "ConnectorName": "test"}`)})
-	f.mu.Unlock()
+		"MoogServers": [{"MoogUrl": "http://lam2:80/events", "Username": "u", "Password": "env:SC_TEST_NO_PASSWORD"},
+			{"MoogUrl": "http://lam:80/events"}], "ConnectorName": "test"}`)
 	a := nodeOf(f, func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return (&net.Dialer{}).DialContext(ctx, network, answers.Listener.Addr().String())
 	}).failover.Prober.ProbeReadiness(t.Context())
@@ -60,9 +57,7 @@ func TestASecretOfASpareIsNoLack(t *testing.T) {
 func TestANodeThatStandsByTellsOfASecretItCannotRead(t *testing.T) {
 	for self, want := range map[string]v1.Level{"secondary": v1.Degraded, "witness": v1.OK} {
 		f := newFakeCluster(t, 3, self, "primary")
-		f.mu.Lock()
-		f.apply(state.SetConfig{Text: []byte(strings.Replace(settingsText(""), "plain:p", "env:SC_TEST_NO_PASSWORD", 1)), At: time.Now()})
-		f.mu.Unlock()
+		f.withSettings(strings.Replace(settingsText(""), "plain:p", "env:SC_TEST_NO_PASSWORD", 1))
 		f.lead("primary", cluster.CauseReelected)
 		v := nodeOf(f, nil).status().Verdict
 		if v.Level != want || strings.Contains(v.Text, "SC_TEST_NO_PASSWORD is not set for this process.") != (want == v1.Degraded) {
@@ -259,7 +254,7 @@ func TestAHandoverForLackOfWorkHasADeadline(t *testing.T) {
 		f.answer("secondary", fit(1))
 		n := nodeIn(f, f.View(), nil)
 		defer troubled(t, n, "SCOM is away")()
-		caretaken(t, n)
+		defer inBackground(n.failover.Run)()
 		pass(6 * time.Minute)
 		if f.ordered != 1 {
 			t.Errorf("%d handovers were ordered, want one", f.ordered)
@@ -279,7 +274,7 @@ func TestALeaderWithoutItsSecretHandsOverOnceTheStandbyIsReady(t *testing.T) {
 			f.answer("secondary", cut(1))
 			n := nodeOf(f, nil)
 			defer troubled(t, n, "unused")()
-			caretaken(t, n)
+			defer inBackground(n.failover.Run)()
 			pass(3 * time.Second)
 			early := f.handedOver()
 			f.answer("secondary", fit(1))

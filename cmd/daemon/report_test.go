@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"math"
@@ -59,12 +58,9 @@ func TestAnyNodeTellsWhatTheLeaderSays(t *testing.T) {
 				f.answer("primary", c.answer)
 				f.view.Token = token
 				n := nodeOf(f, nil)
-				ctx, cancel := context.WithCancel(t.Context())
-				ended := make(chan struct{})
-				go func() { defer close(ended); n.pollLeaderReport(ctx) }()
+				stop := inBackground(n.pollLeaderReport)
 				synctest.Sleep(health.ReportInterval + time.Millisecond)
-				cancel()
-				<-ended
+				stop()
 				synctest.Sleep(c.later)
 				if c.leader != "" {
 					f.lead(c.leader, cluster.CauseReelected)

@@ -3,7 +3,6 @@ package daemon
 import (
 	"context"
 	"errors"
-	"net"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -14,7 +13,6 @@ import (
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
-	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/operator"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
@@ -30,19 +28,19 @@ func TestARewindIsNotOvertakenByTheBatchInFlight(t *testing.T) {
 		defer s.end()
 		s.deliver(t, 20)
 		to := time.Now()
-		s.pass(2 * time.Minute)
+		pass(2 * time.Minute)
 		s.deliver(t, 30)
 		s.await(t, "the cursor behind them", func() bool { p, _ := s.n.state.Pipeline("alerts/default"); return p.Cursor.Time().After(to) })
 		s.lam.SetFaults(publishertest.Faults{Delay: 4 * time.Second})
 		s.group.RaiseAll(make([]scomtest.Alert, 1))
-		s.pass(3 * time.Second) // its post is under way
+		pass(3 * time.Second) // its post is under way
 
 		if _, err := s.cursors().Rewind(t.Context(), v1.RewindOrder{Pipeline: "alerts/default", To: to}, "ann"); err != nil {
 			t.Fatal(err)
 		}
-		s.pass(10 * time.Second)
+		pass(10 * time.Second)
 		s.lam.SetFaults(publishertest.Faults{})
-		s.pass(time.Minute)
+		pass(time.Minute)
 		if c := s.lam.Counts(); c.Duplicates != 31 || s.lam.IDCount() != 51 {
 			t.Errorf("%d events twice of %d alerts, want the 31 from the rewind on, of 51", c.Duplicates, s.lam.IDCount())
 		}
@@ -63,16 +61,16 @@ func TestARewindWhileTheLAMIsAway(t *testing.T) {
 		s := newRewindSite(t)
 		defer s.end()
 		s.deliver(t, 20)
-		s.pass(5 * time.Minute)
+		pass(5 * time.Minute)
 		s.lam.SetFaults(publishertest.Faults{Down: true})
 		s.group.RaiseAll(make([]scomtest.Alert, 5))
-		s.pass(3 * time.Minute)
+		pass(3 * time.Minute)
 		if _, err := s.cursors().Rewind(t.Context(), v1.RewindOrder{Pipeline: "alerts/default", To: time.Now().Add(-time.Hour)}, "ann"); err != nil {
 			t.Fatal(err)
 		}
-		s.pass(time.Minute)
+		pass(time.Minute)
 		s.lam.SetFaults(publishertest.Faults{})
-		s.pass(10 * time.Minute)
+		pass(10 * time.Minute)
 		if c := s.lam.Counts(); c.Duplicates != 20 || s.lam.IDCount() != 25 {
 			t.Errorf("%d events twice of %d alerts, want 20 of 25", c.Duplicates, s.lam.IDCount())
 		}
@@ -102,18 +100,11 @@ func newRewindSiteOf(t *testing.T, scom scomtest.Options, more string) *rewindSi
 	wire := pipenet.New()
 	s := &rewindSite{
 		wire: wire, group: scomtest.New(scom), log: &logbuf.Buffer{},
-		lam: publishertest.New(publishertest.Options{}), hook: publishertest.New(publishertest.Options{}),
+		lam: serveReceiver(t, wire, "lam:80"), hook: serveReceiver(t, wire, "hook:80"),
 	}
 	console := s.group.Console(scomtest.ConsoleOptions{})
-	for addr, serve := range map[string]func(net.Listener){"scom:80": console.Serve, "lam:80": s.lam.Serve, "hook:80": s.hook.Serve} {
-		ln, err := wire.Listen(addr)
-		if err != nil {
-			t.Fatal(err)
-		}
-		serve(ln)
-	}
+	console.Serve(listenAt(t, wire, "scom:80"))
 	c := newFakeCluster(t, 1, "primary", "primary")
-	c.mu.Lock()
 	text := strings.NewReplacer(`"D"`, `"CONTOSO"`, `"u"`, `"svc-moogsoft"`, "plain:p", "plain:"+scomtest.DefaultAccount.Password).
 		Replace(settingsText(`"ReconcileMinutes": 1440,` + more))
 	for _, key := range []string{`"ScomServers"`, `"MoogServers"`} {
@@ -123,8 +114,7 @@ func newRewindSiteOf(t *testing.T, scom scomtest.Options, more string) *rewindSi
 			text = before + after
 		}
 	}
-	c.apply(state.SetConfig{Text: []byte(text), At: time.Now()})
-	c.mu.Unlock()
+	c.withSettings(text)
 	s.n = newNode(Options{Node: localOf(c.View()), Dial: wire.Dialer("primary"), Log: hclog.New(&hclog.LoggerOptions{Output: s.log})})
 	s.n.assemble(c)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -139,8 +129,6 @@ func newRewindSiteOf(t *testing.T, scom scomtest.Options, more string) *rewindSi
 		}
 		s.n.signOut()
 		console.Close()
-		s.lam.Close()
-		s.hook.Close()
 	}
 	return s
 }
@@ -155,18 +143,13 @@ func (s *rewindSite) deliver(t *testing.T, alerts int) {
 	s.await(t, "the new alerts at the LAM", func() bool { return s.lam.Counts().Events == want })
 }
 
-func (s *rewindSite) pass(d time.Duration) {
-	<-time.After(d)
-	synctest.Wait()
-}
-
 func (s *rewindSite) await(t *testing.T, what string, cond func() bool) {
 	t.Helper()
 	for range 6000 {
 		if cond() {
 			return
 		}
-		s.pass(100 * time.Millisecond)
+		pass(100 * time.Millisecond)
 	}
 	t.Fatalf("not within ten minutes: %s\n%s", what, s.log)
 }

@@ -76,6 +76,15 @@ func (i *issuer) leafFor(name string, uses ...x509.ExtKeyUsage) (cert, key []byt
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
 }
 
+// client shows a new certificate, whatever authorities the server names.
+func (i *issuer) client(uses ...x509.ExtKeyUsage) *tls.Config {
+	pair, err := tls.X509KeyPair(i.leafFor("client", uses...))
+	if err != nil {
+		i.t.Fatal(err)
+	}
+	return &tls.Config{GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }}
+}
+
 func (i *issuer) pem() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: i.cert.Raw})
 }
@@ -89,9 +98,11 @@ type tlsDesk struct {
 	age time.Time // of the files, always a new one
 }
 
+func (d *tlsDesk) path(name string) string { return filepath.Join(d.dir, name) }
+
 func (d *tlsDesk) put(name string, text []byte) {
 	d.t.Helper()
-	path := filepath.Join(d.dir, name)
+	path := d.path(name)
 	d.age = d.age.Add(time.Second)
 	if err := os.WriteFile(path, text, 0o600); err != nil {
 		d.t.Fatal(err)
@@ -139,20 +150,12 @@ func TestTheAPIsCertificatesAreRenewedWithoutARestart(t *testing.T) {
 	d.put("key", oneKey)
 	d.put("ca", ca.pem())
 	var err error
-	at := func(name string) string { return filepath.Join(d.dir, name) }
-	d.cfg, err = serverTLS(settings.Tls{CertFile: at("crt"), KeyFile: at("key"), CaFile: at("ca"), RequireClientCert: true}, hclog.New(&hclog.LoggerOptions{Output: &d.log}))
+	files := settings.Tls{CertFile: d.path("crt"), KeyFile: d.path("key"), CaFile: d.path("ca"), RequireClientCert: true}
+	d.cfg, err = serverTLS(files, hclog.New(&hclog.LoggerOptions{Output: &d.log}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	with := func(i *issuer) *tls.Config {
-		c, k := i.leaf("client")
-		pair, err := tls.X509KeyPair(c, k)
-		if err != nil {
-			t.Fatal(err)
-		}
-		// Shown whatever authorities the server names.
-		return &tls.Config{GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }}
-	}
+	with := func(i *issuer) *tls.Config { return i.client(x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth) }
 	shows := func(step, want string) {
 		t.Helper()
 		if got, err := d.greet(with(ca)); got != want || err != nil {
@@ -192,12 +195,11 @@ func TestTheAPIsCertificatesAreRenewedWithoutARestart(t *testing.T) {
 func TestTheNodesOwnCertificateOpensItsPage(t *testing.T) {
 	servers, clients := newIssuer(t, "servers"), newIssuer(t, "clients")
 	d := &tlsDesk{t: t, dir: t.TempDir(), age: time.Now().Add(-time.Hour)}
-	at := func(name string) string { return filepath.Join(d.dir, name) }
 	own, ownKey := servers.leafFor("node", x509.ExtKeyUsageServerAuth)
 	d.put("crt", own)
 	d.put("key", ownKey)
 	d.put("ca", clients.pem())
-	files := settings.Tls{CertFile: at("crt"), KeyFile: at("key"), CaFile: at("ca"), RequireClientCert: true}
+	files := settings.Tls{CertFile: d.path("crt"), KeyFile: d.path("key"), CaFile: d.path("ca"), RequireClientCert: true}
 	var err error
 	if d.cfg, err = serverTLS(files, hclog.NewNullLogger()); err != nil {
 		t.Fatal(err)
@@ -206,12 +208,7 @@ func TestTheNodesOwnCertificateOpensItsPage(t *testing.T) {
 		t.Errorf("with its own certificate: %q, %v", got, err)
 	}
 	for name, i := range map[string]*issuer{"of the same authority": servers, "for servers, of the clients' authority": clients} {
-		c, k := i.leafFor("other", x509.ExtKeyUsageServerAuth)
-		pair, err := tls.X509KeyPair(c, k)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := d.greet(&tls.Config{GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }}); err == nil {
+		if _, err := d.greet(i.client(x509.ExtKeyUsageServerAuth)); err == nil {
 			t.Errorf("another certificate %s opens it", name)
 		}
 	}
@@ -241,14 +238,13 @@ func TestCertificatesSavedAsUTF16AreUsed(t *testing.T) {
 		}
 		d.put(name, wide)
 	}
-	at := func(name string) string { return filepath.Join(d.dir, name) }
-	if _, err := serverTLS(settings.Tls{CertFile: at("crt"), KeyFile: at("key"), CaFile: at("ca")}, hclog.NewNullLogger()); err != nil {
+	if _, err := serverTLS(settings.Tls{CertFile: d.path("crt"), KeyFile: d.path("key"), CaFile: d.path("ca")}, hclog.NewNullLogger()); err != nil {
 		t.Errorf("the API: %v", err)
 	}
-	if _, err := peer.FileTLS(at("crt"), at("key"), at("ca")).Client(); err != nil {
+	if _, err := peer.FileTLS(d.path("crt"), d.path("key"), d.path("ca")).Client(); err != nil {
 		t.Errorf("between the nodes: %v", err)
 	}
-	if math.IsNaN(certExpirySeconds(at("crt"))) {
+	if math.IsNaN(certExpirySeconds(d.path("crt"))) {
 		t.Error("the metric does not know when the certificate expires")
 	}
 }
@@ -259,12 +255,11 @@ func TestTheAPIDoesNotStartWithoutItsFiles(t *testing.T) {
 	crt, key := ca.leaf("one")
 	d.put("crt", crt)
 	d.put("key", key)
-	at := func(name string) string { return filepath.Join(d.dir, name) }
 	for want, files := range map[string]settings.Tls{
-		"certificate of the API":      {CertFile: at("none"), KeyFile: at("key")},
-		"needs Tls.CaFile":            {CertFile: at("crt"), KeyFile: at("key"), RequireClientCert: true},
-		"CA certificate of the API's": {CertFile: at("crt"), KeyFile: at("key"), CaFile: at("none")},
-		"holds no certificate":        {CertFile: at("crt"), KeyFile: at("key"), CaFile: at("key")},
+		"certificate of the API":      {CertFile: d.path("none"), KeyFile: d.path("key")},
+		"needs Tls.CaFile":            {CertFile: d.path("crt"), KeyFile: d.path("key"), RequireClientCert: true},
+		"CA certificate of the API's": {CertFile: d.path("crt"), KeyFile: d.path("key"), CaFile: d.path("none")},
+		"holds no certificate":        {CertFile: d.path("crt"), KeyFile: d.path("key"), CaFile: d.path("key")},
 	} {
 		if _, err := serverTLS(files, hclog.NewNullLogger()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)

@@ -3,7 +3,6 @@ package delivery
 import (
 	"context"
 	"fmt"
-	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -105,21 +104,13 @@ func TestOnlyWhatIsNewIsTestedAndEachAccountOnce(t *testing.T) {
 	})
 }
 
-func (s *site) serveBroken(serve func(net.Listener)) {
-	ln, err := s.wire.Listen("broken:80")
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	serve(ln)
-}
-
 func TestABrokenFirstConsoleNeitherHidesAWrongPasswordNorPausesARightOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, "")
 		broken := s.group.Console(scomtest.ConsoleOptions{})
 		defer broken.Close()
 		broken.SetFaults(scomtest.Faults{Path: "authenticate", Status: 500})
-		s.serveBroken(broken.Serve)
+		s.serve("broken:80", broken.Serve)
 		defer s.lead()()
 		s.deliversAtOnce()
 
@@ -146,7 +137,7 @@ func TestAPasswordIsTestedAtTheLAMThatWorks(t *testing.T) {
 		s, broken := newSite(t, ""), publishertest.New(publishertest.Options{})
 		defer broken.Close()
 		broken.SetFaults(publishertest.Faults{Status: 502})
-		s.serveBroken(broken.Serve)
+		s.serve("broken:80", broken.Serve)
 		const account = `"Username": "moog", "Password": "plain:right", `
 		s.edit(`"MoogServers": [{`, `"MoogServers": [{`+account+`"MoogUrl": "http://broken:80/events"}, {`+account)
 		defer s.lead()()
@@ -190,7 +181,7 @@ func TestAnUnprovenDestinationIsToldWhichTestRemains(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s, receiver := newSite(t, `"Destinations": [],`), c.receiver()
 			defer receiver.Close()
-			s.serveBroken(receiver.Serve)
+			s.serve("broken:80", receiver.Serve)
 			entry := fmt.Sprintf(`"Destinations": [{"Name": "new", "Type": %q, %s "Url": "http://broken:80"}]`, typ, c.keys)
 			if got, all := s.tested(`"Destinations": []`, entry); got != "not tested" || !strings.HasSuffix(all[0].Text, c.want) {
 				t.Errorf("%s: got %+v, want not tested, and %q", typ, all, c.want)

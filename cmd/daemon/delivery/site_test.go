@@ -92,14 +92,10 @@ func newSite(t *testing.T, more string) *site {
 	s := &site{t: t, cluster: newSolo(t), group: group, lam: publishertest.New(publishertest.Options{})}
 	wire, console := pipenet.New(), s.group.Console(scomtest.ConsoleOptions{})
 	s.console, s.hook = console, publishertest.NewWebhook(publishertest.Webhook{Body: "object"})
-	for addr, serve := range map[string]func(net.Listener){"scom:80": console.Serve, "lam:80": s.lam.Serve, "hook:80": s.hook.Serve} {
-		ln, err := wire.Listen(addr)
-		if err != nil {
-			t.Fatal(err)
-		}
-		serve(ln)
-	}
 	s.wire = wire
+	s.serve("scom:80", console.Serve)
+	s.serve("lam:80", s.lam.Serve)
+	s.serve("hook:80", s.hook.Serve)
 	s.configure(more)
 	node := &settings.Node{NodeID: "primary", Role: cluster.Primary, AdvertiseUrl: "http://primary:8085"}
 	log, reg := hclog.NewNullLogger(), prometheus.NewRegistry()
@@ -111,6 +107,14 @@ func newSite(t *testing.T, more string) *site {
 	})
 	t.Cleanup(func() { s.Close(); console.Close(); s.lam.Close(); s.hook.Close() })
 	return s
+}
+
+func (s *site) serve(addr string, serve func(net.Listener)) {
+	ln, err := s.wire.Listen(addr)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	serve(ln)
 }
 
 func (s *site) configure(more string) {

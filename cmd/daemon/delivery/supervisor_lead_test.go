@@ -9,7 +9,6 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/poller/scom/scomtest"
-	"scomconnector/publisher/publishertest"
 )
 
 func TestAHandoverFinishesTheBatchInFlightAndRepeatsNothing(t *testing.T) {
@@ -17,10 +16,7 @@ func TestAHandoverFinishesTheBatchInFlightAndRepeatsNothing(t *testing.T) {
 		s := newSite(t, "")
 		handOver := s.lead()
 		s.pass(time.Minute)
-		s.lam.SetFaults(publishertest.Faults{Delay: 2 * time.Second})
-		requests := s.lam.Counts().Requests
-		s.group.Raise(scomtest.Alert{})
-		s.await("a post under way", func() bool { return s.lam.Counts().Requests > requests })
+		s.beginSlowPost(2 * time.Second)
 		handOver()
 		if got := s.state.Totals().Accepted; got != 1 {
 			t.Errorf("%d alerts were committed when the term ended, want 1", got)
@@ -41,10 +37,7 @@ func TestAHandoverDoesNotWaitForADestinationThatHangs(t *testing.T) {
 		s := newSite(t, "")
 		handOver := s.lead()
 		s.pass(time.Minute)
-		s.lam.SetFaults(publishertest.Faults{Delay: time.Hour})
-		requests := s.lam.Counts().Requests
-		s.group.Raise(scomtest.Alert{})
-		s.await("a post under way", func() bool { return s.lam.Counts().Requests > requests })
+		s.beginSlowPost(time.Hour)
 		began := time.Now()
 		handOver()
 		if took, committed := time.Since(began), s.state.Totals().Accepted; took != cluster.FinishTimeout || committed != 0 {

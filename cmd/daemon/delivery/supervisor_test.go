@@ -31,6 +31,14 @@ func (s *site) slowBacklog() {
 	s.await("the second batch", func() bool { return s.hook.Counts().Requests > requests })
 }
 
+// beginSlowPost raises an alert, and returns while the LAM delays its response to it.
+func (s *site) beginSlowPost(delay time.Duration) {
+	s.lam.SetFaults(publishertest.Faults{Delay: delay})
+	requests := s.lam.Counts().Requests
+	s.group.Raise(scomtest.Alert{})
+	s.await("a post under way", func() bool { return s.lam.Counts().Requests > requests })
+}
+
 // delayAtLAM raises an alert, and returns when the LAM has it.
 func (s *site) delayAtLAM() time.Duration {
 	began, id := time.Now(), s.group.Raise(scomtest.Alert{})
@@ -215,10 +223,7 @@ func TestAnAlarmStaysRaisedWhenItPassesToAnotherStream(t *testing.T) {
 		s.Alarms = func([]string) []alarms.Alarm { return []alarms.Alarm{{Kind: "first", Raised: true, Text: "1"}} }
 		defer s.lead()()
 		s.pass(10 * time.Second)
-		s.lam.SetFaults(publishertest.Faults{Delay: slowAnswer})
-		requests := s.lam.Counts().Requests
-		s.group.Raise(scomtest.Alert{})
-		s.await("a post under way", func() bool { return s.lam.Counts().Requests > requests })
+		s.beginSlowPost(slowAnswer)
 		s.edit(`"IsActiveAlertPolling": true`, `"IsActiveAlertPolling": false`)
 		s.pass(time.Minute)
 		s.edit(`"IsActiveAlertPolling": false`, `"IsActiveAlertPolling": true`)
@@ -319,11 +324,7 @@ func TestANameIsTakenWhileItsRemovedDestinationFinishesARequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, withHook)
 		other := publishertest.NewWebhook(publishertest.Webhook{Body: "object"})
-		ln, err := s.wire.Listen("other:80")
-		if err != nil {
-			t.Fatal(err)
-		}
-		other.Serve(ln)
+		s.serve("other:80", other.Serve)
 		defer other.Close()
 		defer s.lead()()
 		s.slowBacklog()

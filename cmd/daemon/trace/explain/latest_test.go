@@ -29,6 +29,15 @@ func wideSite(t *testing.T) (Inputs, *record.Record) {
 	return k, recordOf(t, all...)
 }
 
+func latestOf(t *testing.T, k Inputs, r *record.Record) v1.Trace {
+	t.Helper()
+	q, err := ParseQuery(v1.TraceQuery{}, time.Now(), time.UTC)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return Latest(q, k, ReadRecent(t.Context(), r))
+}
+
 func TestTheLimitCountsAlertsNotLines(t *testing.T) {
 	k, r := wideSite(t)
 	for asked, each := range map[v1.TraceQuery]int{{Text: "sql07"}: 32, {What: v1.TracedHeld}: 1, {What: v1.TracedHeld, AllDestinations: true}: 32} {
@@ -42,11 +51,7 @@ func TestLatestHasEachDestinationOfRecordedAndQueuedAlerts(t *testing.T) {
 	k, r := wideSite(t)
 	queued := alert.Version{ID: alert.ID{99}, LastModified: alert.MillisOf(time.Now())}
 	k.Waiting = []QueuedChange{{Pipeline: "alerts/hook3", Version: queued, Facts: alert.Facts{Host: "web01", Severity: alert.Warning}}}
-	q, err := ParseQuery(v1.TraceQuery{}, time.Now(), time.UTC)
-	if err != nil {
-		t.Fatal(err)
-	}
-	rows := slices.Collect(slices.Chunk(Latest(q, k, ReadRecent(t.Context(), r)).Alerts, 32))
+	rows := slices.Collect(slices.Chunk(latestOf(t, k, r).Alerts, 32))
 	if len(rows) != maxLatestAlerts {
 		t.Fatalf("got %d alerts, want %d", len(rows), maxLatestAlerts)
 	}
@@ -71,11 +76,7 @@ func TestLatestDoesNotCountTheReceiptOfAnEarlierChange(t *testing.T) {
 	k.Destinations[0].Cursor = alert.MillisOf(time.Now())
 	k.Destinations = append(k.Destinations, Destination{Pipeline: "alerts/hook"})
 	k.Waiting = []QueuedChange{{Pipeline: "alerts/hook", Version: changed}}
-	q, err := ParseQuery(v1.TraceQuery{}, time.Now(), time.UTC)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := Latest(q, k, ReadRecent(t.Context(), recordOf(t, e))).Alerts; len(got) != 2 || got[0].LatestDelivery != v1.DeliveryUnconfirmed {
+	if got := latestOf(t, k, recordOf(t, e)).Alerts; len(got) != 2 || got[0].LatestDelivery != v1.DeliveryUnconfirmed {
 		t.Errorf("got %+v, want the last change unconfirmed at the first destination", got)
 	}
 }
@@ -85,11 +86,7 @@ func TestARepeatedAlertIsDeliveredOnlyWithAReceipt(t *testing.T) {
 		k, first, repeat := oneLAM(), receipt(time.Now().Add(-time.Hour)), receipt(time.Now().Add(-time.Minute))
 		first.Outcome, repeat.Outcome = before, alert.OutcomeUnchanged
 		r := recordOf(t, first, repeat)
-		q, err := ParseQuery(v1.TraceQuery{}, time.Now(), time.UTC)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, got := range []v1.Trace{Latest(q, k, ReadRecent(t.Context(), r)), answerFor(t, k, v1.TraceQuery{Text: "sql07"}, r)} {
+		for _, got := range []v1.Trace{latestOf(t, k, r), answerFor(t, k, v1.TraceQuery{Text: "sql07"}, r)} {
 			if len(got.Alerts) != 1 || got.Alerts[0].Word != want || got.Alerts[0].Fate != v1.TracedQuiet {
 				t.Errorf("got %+v, want %s with the fate quiet", got.Alerts, want)
 			}
@@ -101,10 +98,6 @@ func TestARepeatedAlertIsDeliveredOnlyWithAReceipt(t *testing.T) {
 }
 
 func TestLatestDoesNotCallAPagersResolveADeliveredAlert(t *testing.T) {
-	q, err := ParseQuery(v1.TraceQuery{}, time.Now(), time.UTC)
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, c := range []struct {
 		pager, closed, late, nextWaits bool
 		want                           string
@@ -126,7 +119,7 @@ func TestLatestDoesNotCallAPagersResolveADeliveredAlert(t *testing.T) {
 			k.Waiting = []QueuedChange{{Pipeline: e.Pipeline, Version: alert.Version{ID: e.ID, State: e.State, LastModified: alert.MillisOf(time.Now())}}}
 		}
 		k.Destinations[0] = Destination{Pipeline: e.Pipeline, IsPager: c.pager}
-		if got := Latest(q, k, ReadRecent(t.Context(), recordOf(t, e))).Alerts[0].Word; got != c.want {
+		if got := latestOf(t, k, recordOf(t, e)).Alerts[0].Word; got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}

@@ -16,10 +16,7 @@ func TestACopyGetsTheNewEntriesOfARestoredRecord(t *testing.T) {
 		own, other, rnd := Open(config(dir)), Open(cfg), rand.New(rand.NewPCG(1, 1))
 		write := func() {
 			time.Sleep(time.Minute)
-			for _, e := range some(rnd, 5, time.Now()) {
-				own.Append(e)
-			}
-			own.save()
+			own.appendAndSave(some(rnd, 5, time.Now()))
 			b, _ := own.ExportFrom(other.NextNumber("scomc1"))
 			if err := other.Import("scomc1", b); err != nil {
 				t.Fatal(err)

@@ -21,10 +21,7 @@ func TestAnAlertIsFoundByItsObjectInBlocksTailsAndCopies(t *testing.T) {
 	inBlock.Object = "Löhne HR"
 	inTail.Object = "Löhne HR"
 	own := Open(config(t.TempDir()))
-	for _, e := range all {
-		own.Append(e)
-	}
-	own.save()
+	own.appendAndSave(all)
 	other := config(t.TempDir())
 	other.Node = "scomc2"
 	copied := Open(other)

@@ -45,6 +45,13 @@ func some(r *rand.Rand, n int, now time.Time) []Entry {
 	return all
 }
 
+func (r *Record) appendAndSave(entries []Entry) {
+	for _, e := range entries {
+		r.Append(e)
+	}
+	r.save()
+}
+
 // everything is all that a record has, as it was noted, oldest first.
 func everything(r *Record) []Entry {
 	var all []Entry
@@ -94,10 +101,7 @@ func TestSearchFindsPartsOfHostsNamesAndIDs(t *testing.T) {
 	later.Outcome, later.At = alert.OutcomeClosed, all[2*entriesPerBlock+3].At
 	all = append(all, later)
 	r := Open(config(t.TempDir()))
-	for _, e := range all {
-		r.Append(e)
-	}
-	r.save()
+	r.appendAndSave(all)
 	id := all[5].ID.String()
 	for words, want := range map[string]int{
 		"sql07": 2, "sql07 orders": 1, "SQL07 Log": 1, "sql07 nothing": 0, id: 1, "{" + strings.ToUpper(id) + "}": 1, id[:13]: 1, "größe": 1, "GRÖSSE": 0, "sql08": 0,
@@ -223,10 +227,7 @@ func TestADiskThatIsNearlyFullIsLeftAlone(t *testing.T) {
 	cfg.DiskFull = func() string { return full }
 	r := Open(cfg)
 	all := some(rand.New(rand.NewPCG(19, 20)), 3*4096, noon())
-	for _, e := range all {
-		r.Append(e)
-	}
-	r.save()
+	r.appendAndSave(all)
 	if files, err := os.ReadDir(cfg.Dir); err != nil || len(files) > 0 {
 		t.Errorf("%d files were written, %v", len(files), err)
 	}
@@ -246,10 +247,7 @@ func TestOldEntriesAreDeleted(t *testing.T) {
 	r := Open(cfg)
 	rnd, now := rand.New(rand.NewPCG(9, 10)), noon()
 	for day := 20; day >= 0; day-- {
-		for _, e := range some(rnd, entriesPerBlock, now.Add(-time.Duration(day)*24*time.Hour)) {
-			r.Append(e)
-		}
-		r.save()
+		r.appendAndSave(some(rnd, entriesPerBlock, now.Add(-time.Duration(day)*24*time.Hour)))
 	}
 	r.prune(now)
 	v := r.local.snapshot.Load()
