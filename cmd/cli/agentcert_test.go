@@ -52,6 +52,22 @@ func exists(path string) bool {
 	return err == nil
 }
 
+// watchShare runs the signer for a while, and returns what it has printed.
+func watchShare(t *testing.T, ca string, s agentSigner, names string, lasts time.Duration) string {
+	t.Helper()
+	var err error
+	if s.Authority, err = agentcert.Open(ca); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), lasts)
+	defer cancel()
+	var said strings.Builder
+	if err := s.watch(ctx, terminal{out: &said}, names); err != nil {
+		t.Error(err)
+	}
+	return said.String()
+}
+
 // A person signs for one agent and not for the other, and types the name of a management server in full.
 func TestAPersonSignsForAgents(t *testing.T) {
 	ca, share := agentRequests(t, "a.example.com", "b.example.com", "ms1.example.com")
@@ -150,19 +166,10 @@ func TestAWatchedShareIsServed(t *testing.T) {
 	write(t, names, "a.example.com\r\n")
 	write(t, filepath.Join(share, "arriving.req"), "-----BEGIN NEW CERTIFICATE REQUEST-----\n")
 	synctest.Test(t, func(t *testing.T) {
-		a, err := agentcert.Open(ca)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var said bytes.Buffer
-		ctx, cancel := context.WithTimeout(t.Context(), 3*watchInterval)
-		defer cancel()
-		s := agentSigner{Authority: a, in: share, out: share}
-		if err := s.watch(ctx, terminal{out: &said}, names); err != nil {
-			t.Error(err)
-		}
-		if strings.Count(said.String(), "signed for a.example.com") != 1 || strings.Count(said.String(), "b.example.com is not on the list") != 1 || strings.Contains(said.String(), "arriving") {
-			t.Errorf("got %s", &said)
+		said := watchShare(t, ca, agentSigner{in: share, out: share}, names, 3*watchInterval)
+		if strings.Count(said, "signed for a.example.com") != 1 || strings.Count(said, "b.example.com is not on the list") != 1 ||
+			strings.Contains(said, "arriving") {
+			t.Errorf("got %s", said)
 		}
 	})
 }
@@ -173,22 +180,14 @@ func TestAShareThatAppearsLaterGetsItsInstallers(t *testing.T) {
 	write(t, names, "a.example.com")
 	share := filepath.Join(t.TempDir(), "share")
 	synctest.Test(t, func(t *testing.T) {
-		a, err := agentcert.Open(ca)
-		if err != nil {
-			t.Fatal(err)
-		}
 		time.AfterFunc(watchInterval/2, func() {
 			if err := os.Rename(requests, share); err != nil {
 				t.Error(err)
 			}
 		})
-		ctx, cancel := context.WithTimeout(t.Context(), 2*watchInterval)
-		defer cancel()
-		var said bytes.Buffer
-		s := agentSigner{Authority: a, in: share}
-		err = s.watch(ctx, terminal{out: &said}, names)
-		if err != nil || !exists(filepath.Join(share, "a.example.com-install.cmd")) {
-			t.Errorf("no installer: %v\n%s", err, &said)
+		said := watchShare(t, ca, agentSigner{in: share}, names, 2*watchInterval)
+		if !exists(filepath.Join(share, "a.example.com-install.cmd")) {
+			t.Errorf("no installer:\n%s", said)
 		}
 	})
 }
@@ -205,20 +204,9 @@ func TestNamesOnAShareAreHarmless(t *testing.T) {
 		t.Errorf("%d: %q", code, out+errs)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		a, err := agentcert.Open(ca)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var said bytes.Buffer
-		ctx, cancel := context.WithTimeout(t.Context(), watchInterval/2)
-		defer cancel()
-		if err := (&agentSigner{
-			Authority: a,
-			in:        share,
-			out:       share,
-		}).watch(ctx, terminal{out: &said}, names); err != nil || !strings.Contains(said.String(), ".req: ") ||
-			strings.ContainsAny(said.String(), "\x1b\u202e") {
-			t.Errorf("%v: %q", err, said.String())
+		said := watchShare(t, ca, agentSigner{in: share, out: share}, names, watchInterval/2)
+		if !strings.Contains(said, ".req: ") || strings.ContainsAny(said, "\x1b\u202e") {
+			t.Errorf("got %q", said)
 		}
 	})
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"encoding/json"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -29,9 +28,7 @@ func TestCertShowOfANode(t *testing.T) {
 	node := `{"NodeID":"n1","Role":"Primary","ListenAddress":"127.0.0.1:1","ClusterAddress":"127.0.0.1:2","DataDir":"d",
 		"Members":[{"NodeID":"n1","Role":"Primary","ClusterAddress":"127.0.0.1:2"}],
 		"ClusterTls":{"CertFile":"cluster.crt","KeyFile":"cluster.key","CaFile":"cluster-ca.crt"}}`
-	if err := os.WriteFile(file, []byte(node), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	write(t, file, node)
 	for _, flag := range []string{"--node", "--node-file"} {
 		text, errs, code := typed("", "cert", "show", flag, file)
 		for _, want := range []string{"ClusterTls.CertFile " + filepath.Join(filepath.Dir(file), "cluster.crt"), "n1, scomc1.contoso.com", "ClusterTls.CaFile "} {

@@ -1,13 +1,13 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -305,15 +305,11 @@ func TestTakeoverKeepsTheTokenFromOtherNodes(t *testing.T) {
 	})
 	node := httptest.NewServer(h)
 	defer node.Close()
-	token := t.TempDir() + "/token"
-	stand := &machine{t: t, dir: t.TempDir()}
-	stand.dir = strings.TrimSuffix(token, "/token")
-	stand.put("token", "s3cret\n")
-	var out, errs bytes.Buffer
-	code := Run(t.Context(), Env{In: strings.NewReader(""), Out: &out, Err: &errs},
-		[]string{"takeover", "--force", "--yes", "--url", node.URL, "--token-file", token})
+	token := filepath.Join(t.TempDir(), "token")
+	write(t, token, "s3cret\n")
+	out, errs, code := typed("", "takeover", "--force", "--yes", "--url", node.URL, "--token-file", token)
 	if mu.Lock(); code != 0 || asked == 0 {
-		t.Errorf("exit code %d, the other node was asked %d times\n%s%s", code, asked, &out, &errs)
+		t.Errorf("exit code %d, the other node was asked %d times\n%s%s", code, asked, out, errs)
 	}
 	mu.Unlock()
 }
@@ -332,10 +328,8 @@ func TestOnlyAWitnessTakesOverForAnotherNode(t *testing.T) {
 		deps := api.Deps{Status: s.now, Leadership: primaryLeads{s}, Gatherer: prometheus.NewRegistry(), Log: hclog.NewNullLogger()}
 		node := httptest.NewServer(api.New(api.Config{}, deps))
 		t.Cleanup(node.Close)
-		var out bytes.Buffer
-		if code := Run(t.Context(), Env{In: strings.NewReader(""), Out: &out, Err: &out},
-			[]string{"takeover", "--force", "--yes", "--url", node.URL}); code != want {
-			t.Errorf("%s: exit code %d, want %d\n%s", role, code, want, &out)
+		if out, code := outputOf("takeover --force --yes --url " + node.URL); code != want {
+			t.Errorf("%s: exit code %d, want %d\n%s", role, code, want, out)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package cli
 import (
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -79,9 +78,7 @@ func TestTextBesideATokenOrKeyIsKeptWithAWarning(t *testing.T) {
 	const line = "Bearer s3cret"
 	var said strings.Builder
 	file := filepath.Join(t.TempDir(), "token")
-	if err := os.WriteFile(file, []byte(line), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	write(t, file, line)
 	token, _ := readTokenFile(terminal{err: &said}, file)
 	key, _ := secretInput{key: "ApiKey", file: file}.read(terminal{err: &said})
 	if token != line || key != line || strings.Count(said.String(), "warning:") != 2 || strings.Contains(said.String(), "s3cret") {

@@ -3,7 +3,6 @@ package cli
 import (
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,9 +12,7 @@ import (
 
 func TestAMistakeInSimulatedSettingsIsRecognisedByItsCause(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "draft.json")
-	if err := os.WriteFile(file, []byte(`{"Filtr": 1}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	write(t, file, `{"Filtr": 1}`)
 	for answer, want := range map[string]string{
 		`{"error":"in other words","cause":"invalid settings"}`: "draft.json:1: Filtr",
 		`{"error":"SCOM does not respond"}`:                     "SCOM does not respond",

@@ -20,18 +20,15 @@ func TestStatusShowsAMuteOfAlarmsFirstAmong500(t *testing.T) {
 	s.Mutes = append(s.Mutes,
 		v1.Mute{ID: "patch", MuteSelection: v1.MuteSelection{Alarms: true}, Active: true, Until: now.Add(3 * time.Hour)},
 		v1.Mute{ID: "planned", MuteSelection: v1.MuteSelection{All: true}, Until: now.Add(9 * time.Hour)})
-	var out strings.Builder
-	if err := printStatus(terminal{out: &out}, &s); err != nil {
-		t.Fatal(err)
-	}
+	out := printedStatus(t, s)
 	for _, want := range []string{
 		"STOPPED: SCOM unreachable\n\n" +
 			"mute patch: the alarms about outages, until 2026-03-01 15:00:00Z (in 3 h)\n" +
 			"mute m300: alerts on web300, until 2026-03-01 13:00:00Z (in 1 h); 7 alerts held back\n",
 		"490 more active mutes; 490 alerts held back: scomconnector mute list\n",
 	} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("got\n%s\nwant\n%s", &out, want)
+		if !strings.Contains(out, want) {
+			t.Errorf("got\n%s\nwant\n%s", out, want)
 		}
 	}
 }

@@ -1,13 +1,21 @@
 package cli
 
 import (
-	"bytes"
 	"strings"
 	"testing"
 	"time"
 
 	v1 "scomconnector/api/v1"
 )
+
+func printedStatus(t *testing.T, s v1.Status) string {
+	t.Helper()
+	var out strings.Builder
+	if err := printStatus(terminal{out: &out}, &s); err != nil {
+		t.Fatal(err)
+	}
+	return out.String()
+}
 
 // Somebody who reads about refused closes finds below how many there are and the command that shows them, and a server that has
 // done nothing yet is not called connected.
@@ -17,22 +25,18 @@ func TestStatusNamesWhatWaitsForAPerson(t *testing.T) {
 		Parked: v1.Parked{Count: 4}, Refused: v1.ParkedRequestList{Count: 2},
 		LAMs: []v1.LAM{{Name: "moog1", Type: "lam", State: "unknown", InUse: true}},
 	}
-	var out bytes.Buffer
-	if err := printStatus(terminal{out: &out}, &s); err != nil {
-		t.Fatal(err)
-	}
+	out := printedStatus(t, s)
 	for _, want := range []string{
 		"close requests waiting: 3, the oldest since 2026-01-02 03:04:05Z: scomconnector outbox",
 		"parked: 2 close requests, 4 alerts: scomconnector parked list",
 		"moog1        Unknown  yes     none known yet",
 	} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("it lacks %q:\n%s", want, out.String())
+		if !strings.Contains(out, want) {
+			t.Errorf("it lacks %q:\n%s", want, out)
 		}
 	}
-	out.Reset()
-	if err := printStatus(terminal{out: &out}, &v1.Status{}); err != nil || strings.Contains(out.String(), "parked list") {
-		t.Errorf("with nothing open: %v\n%s", err, out.String())
+	if out := printedStatus(t, v1.Status{}); strings.Contains(out, "parked list") {
+		t.Errorf("with nothing open:\n%s", out)
 	}
 }
 
@@ -42,15 +46,12 @@ func TestStatusNamesTheCommandThatIsTaken(t *testing.T) {
 		Verdict:   v1.Verdict{Level: v1.Degraded, Text: "The Filter has let nothing through.", Do: "look at what it holds back; roll back"},
 		NextTries: []v1.NextTry{{What: v1.TryLAM, Name: "lam1"}, {What: v1.TrySCOM, Name: "scom1", Account: `CONTOSO\svc-moogsoft`, LogOn: 2}},
 	}
-	var out strings.Builder
-	if err := printStatus(terminal{out: &out}, &s); err != nil {
-		t.Fatal(err)
-	}
+	out := printedStatus(t, s)
 	for _, want := range []string{
 		"holds back; roll back\n", " To retry now: scomconnector try lam\n", " Once the account is unlocked: scomconnector try scom --unlocked\n",
 	} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("got\n%s\nwant %q", out.String(), want)
+		if !strings.Contains(out, want) {
+			t.Errorf("got\n%s\nwant %q", out, want)
 		}
 	}
 }
@@ -64,9 +65,8 @@ func TestStatusBeginsWithHeadlineCauseAndAction(t *testing.T) {
 		},
 		"OK: Delivering\nAll is sent.\n\n": {Level: v1.OK, Text: "the sentence", Headline: "Delivering", Explanation: "All is sent.", Since: since},
 	} {
-		var out strings.Builder
-		if err := printStatus(terminal{out: &out}, &v1.Status{Time: now, Verdict: v}); err != nil || !strings.HasPrefix(out.String(), want) {
-			t.Errorf("got %v\n%s\nwant it to begin with\n%s", err, &out, want)
+		if out := printedStatus(t, v1.Status{Time: now, Verdict: v}); !strings.HasPrefix(out, want) {
+			t.Errorf("got\n%s\nwant it to begin with\n%s", out, want)
 		}
 	}
 }

@@ -28,13 +28,10 @@ func TestStatusOfASingleNodeWithoutMoogsoft(t *testing.T) {
 		Destinations: []v1.Destination{{Name: "pager", State: "Connected", Condition: v1.ConditionOK}},
 		NextTries:    []v1.NextTry{{What: v1.TryLAM, Name: "pager", Pipeline: "alerts/pager"}},
 	}
-	var out strings.Builder
-	if err := printStatus(terminal{out: &out}, &s); err != nil {
-		t.Fatal(err)
-	}
+	out := printedStatus(t, s)
 	for _, unwanted := range []string{"term", "MEMBER", "total alerts processed", "try lam", "Connected"} {
-		if strings.Contains(out.String(), unwanted) {
-			t.Errorf("got\n%s\nwant no %q", &out, unwanted)
+		if strings.Contains(out, unwanted) {
+			t.Errorf("got\n%s\nwant no %q", out, unwanted)
 		}
 	}
 }

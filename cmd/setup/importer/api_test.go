@@ -20,10 +20,7 @@ func TestTheSDKIsChosenWhereTheFileOrThePersonSaysSo(t *testing.T) {
 		{`"ScomAddressHost": "s", "Url": "https://gateway:8087/OperationsManager"`, ``, "sdk", "https://gateway:8087/OperationsManager", ""},
 	} {
 		text := `{"ScomServers": [{` + c.server + `, "UserId": "u", "Password": "env:P"}], ` + c.rest + ` "MoogServers": [{"MoogUrl": "https://m/"}]}`
-		out, report, err := Import("old.json", []byte(text), nil, LegacyState{Api: c.asked})
-		if err != nil {
-			t.Fatal(err)
-		}
+		out, report := mustImport(t, text, nil, LegacyState{Api: c.asked})
 		got, faults := settings.ParseCluster("f", out, settings.Options{GOOS: "windows"})
 		said := ""
 		for _, f := range report {
@@ -38,10 +35,7 @@ func TestTheSDKIsChosenWhereTheFileOrThePersonSaysSo(t *testing.T) {
 // Who had events has them again, from where Moogsoft's connector stopped.
 func TestEventsGoOnWhereTheyStopped(t *testing.T) {
 	const text = `{"ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "env:P"}], "IsActiveEventPolling": true, "EventPollCycleTime": 30, "MoogServers": [{"MoogUrl": "https://m/"}]}`
-	out, report, err := Import("old.json", []byte(text), nil, LegacyState{Api: "sdk", Position: importTime.Add(-time.Hour), now: importTime})
-	if err != nil {
-		t.Fatal(err)
-	}
+	out, report := mustImport(t, text, nil, LegacyState{Api: "sdk", Position: importTime.Add(-time.Hour), now: importTime})
 	got, faults := settings.ParseCluster("f", out, settings.Options{})
 	back, set := got.EventLookback(importTime)
 	if len(faults) > 0 || !got.IsActiveEventPolling || got.EventPollCycleTime != 30*time.Second || !set || back != time.Hour+time.Minute {

@@ -33,17 +33,26 @@ func golden(t *testing.T, name string, got []byte) {
 
 const goodCluster = `{"ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "env:P"}], "MoogServers": [{"MoogUrl": "https://m/"}]}`
 
-func original(t *testing.T) []byte {
+func original(t testing.TB) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("..", "testdata", "original.json"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return text
+	return string(text)
+}
+
+func mustImport(t *testing.T, text string, answers map[string]string, legacy LegacyState) ([]byte, []Finding) {
+	t.Helper()
+	out, report, err := Import("old.json", []byte(text), answers, legacy)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return out, report
 }
 
 func TestKeysAreImportedInAnyLetterCase(t *testing.T) {
-	text := string(original(t))
+	text := original(t)
 	want, wantReport, _ := Import("old.json", []byte(text), map[string]string{"ScomServers[0].Password": "env:P"}, LegacyState{})
 
 	typed := strings.NewReplacer(`"MoogUrl"`, `"MoogURL"`, `"Password"`, `"password"`, `"ScomServers"`, `"SCOMServers"`).Replace(text)
@@ -54,10 +63,7 @@ func TestKeysAreImportedInAnyLetterCase(t *testing.T) {
 }
 
 func TestImportListsWhatIsLeftToAnswer(t *testing.T) {
-	out, report, err := Import("old.json", original(t), nil, LegacyState{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	out, report := mustImport(t, original(t), nil, LegacyState{})
 	var lines []string
 	var open, secrets []string
 	for _, f := range report {
@@ -111,10 +117,7 @@ func TestImportAnsweredIsGood(t *testing.T) {
 		"CriteriaDateForm":             "space",
 		"ScomServers[0].CaFile":        "ca.pem",
 	}
-	out, report, err := Import("old.json", original(t), answers, LegacyState{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	out, report := mustImport(t, original(t), answers, LegacyState{})
 	for _, f := range report {
 		if f.Open {
 			t.Errorf("still open: %s", f)
@@ -139,10 +142,7 @@ func TestImportAnsweredIsGood(t *testing.T) {
 
 // TestImportAnsweredByHand is the other way: the result is edited.
 func TestImportAnsweredByHand(t *testing.T) {
-	out, _, err := Import("old.json", original(t), nil, LegacyState{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	out, _ := mustImport(t, original(t), nil, LegacyState{})
 	if _, faults := settings.ParseCluster("imported", out, settings.Options{}); len(faults) != 1 || faults[0].Key != "ScomServers[0].Password" {
 		t.Errorf("unanswered: got %v, want the console's password alone", faults)
 	}
@@ -160,10 +160,7 @@ func TestImportReportsWhatHasChanged(t *testing.T) {
 	const text = `// mine
 {"ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "plain:x"}], "MoogServers": [{"MoogIp": "m", "IsSslEnabled": true}],
 "IsActiveEventPolling": true, "AmountOfTimeouts": 0, "Unheard": 1}`
-	out, report, err := Import("old.json", []byte(text), nil, LegacyState{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	out, report := mustImport(t, text, nil, LegacyState{})
 	var got []string
 	for _, f := range report {
 		got = append(got, f.String())

@@ -68,10 +68,7 @@ func TestTheOriginalsPositionBecomesTheLookback(t *testing.T) {
 		{144 * time.Hour, 168 * time.Hour, "is set to 168h"},
 		{1000 * time.Hour, 168 * time.Hour, "is the longest possible, 168h"},
 	} {
-		out, report, err := Import("old.json", []byte(goodCluster), nil, LegacyState{Position: importTime.Add(-c.ago), now: importTime})
-		if err != nil {
-			t.Fatal(err)
-		}
+		out, report := mustImport(t, goodCluster, nil, LegacyState{Position: importTime.Add(-c.ago), now: importTime})
 		got, faults := settings.ParseCluster("f", out, settings.Options{})
 		if len(faults) > 0 || got.InitialLookback != c.want {
 			t.Errorf("%v ago: got %v, want %v; %v\n%s", c.ago, got.InitialLookback, c.want, faults, out)
@@ -217,11 +214,7 @@ func TestTheOtherFilesHaveALimit(t *testing.T) {
 
 // What Import has made can be imported again.
 func FuzzImport(f *testing.F) {
-	text, err := os.ReadFile(filepath.Join("..", "testdata", "original.json"))
-	if err != nil {
-		f.Fatal(err)
-	}
-	f.Add(text)
+	f.Add([]byte(original(f)))
 	f.Add([]byte(goodCluster))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		if out, _, err := Import("old.json", text, nil, LegacyState{}); err == nil {

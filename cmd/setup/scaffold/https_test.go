@@ -1,7 +1,6 @@
 package scaffold
 
 import (
-	"bytes"
 	"io"
 	"path/filepath"
 	"slices"
@@ -16,10 +15,7 @@ func TestEveryNodeGetsHTTPSAndThreeTokens(t *testing.T) {
 	one.Secondary, one.Witness = "", ""
 	for last, o := range map[string]Options{"primary": one, "witness": three()} {
 		o.Out = t.TempDir()
-		var out bytes.Buffer
-		if err := Init(o, nil, &out); err != nil {
-			t.Fatal(err)
-		}
+		out := mustInit(t, o, nil)
 		n, faults := settings.LoadNode(filepath.Join(o.Out, last, "node.json"))
 		if len(faults)+len(n.Warnings) > 0 || !n.ServesClusterCert() || n.Auth.NoTokenFrom != nil {
 			t.Errorf("%s: %v %v, Auth %v, Tls %v", last, faults, n.Warnings, n.Auth, n.Tls)
@@ -38,8 +34,8 @@ func TestEveryNodeGetsHTTPSAndThreeTokens(t *testing.T) {
 			t.Errorf("%s has another read token or CA", last)
 		}
 		for text, want := range map[string]bool{"keytool": true, "ca_file": true, "credentials_file": true, "warning": false} {
-			if strings.Contains(out.String(), text) != want {
-				t.Errorf("want %q to be printed: %v\n%s", text, want, &out)
+			if strings.Contains(out, text) != want {
+				t.Errorf("want %q to be printed: %v\n%s", text, want, out)
 			}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -48,6 +49,16 @@ func three() Options {
 	}
 }
 
+// mustInit runs Init, and returns what it has printed.
+func mustInit(t *testing.T, o Options, in io.Reader) string {
+	t.Helper()
+	var out strings.Builder
+	if err := Init(o, in, &out); err != nil {
+		t.Fatal(err)
+	}
+	return out.String()
+}
+
 const original = "../testdata/original.json"
 
 // TestInitWritesTheGoldenFolders shows all of what init makes and prints, in the shapes there are.
@@ -69,11 +80,8 @@ func TestInitWritesTheGoldenFolders(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "made")
 			o.Out, o.Now, o.GOOS = dir, made, "linux"
-			var out bytes.Buffer
-			if err := Init(o, nil, &out); err != nil {
-				t.Fatal(err)
-			}
-			golden(t, filepath.Join(name, "output.txt"), withOUT(out.String(), dir))
+			out := mustInit(t, o, nil)
+			golden(t, filepath.Join(name, "output.txt"), withOUT(out, dir))
 			golden(t, filepath.Join(name, "files.txt"), listing(t, dir))
 			golden(t, filepath.Join(name, "node.json"), read(t, dir, "primary", "node.json"))
 			golden(t, filepath.Join(name, settings.ClusterFileName), read(t, dir, "primary", settings.ClusterFileName))
@@ -98,19 +106,16 @@ func TestTheCommandsAreThoseOfTheSystem(t *testing.T) {
 	for system, want := range map[string]string{"linux": "    sudo ./scomconnector check\n", "windows": "    .\\scomconnector.exe check\n"} {
 		o := three()
 		o.Out, o.GOOS = filepath.Join(t.TempDir(), "made"), system
-		var out bytes.Buffer
-		if err := Init(o, nil, &out); err != nil {
-			t.Fatal(err)
+		out := mustInit(t, o, nil)
+		if n := strings.Count(out, want); n != 3 {
+			t.Errorf("%s: %d times %q, want one a node:\n%s", system, n, want, out)
 		}
-		if n := strings.Count(out.String(), want); n != 3 {
-			t.Errorf("%s: %d times %q, want one a node:\n%s", system, n, want, out.String())
-		}
-		if bare := regexp.MustCompile(`(?m)^ +(sudo )?scomconnector(\.exe)? .*`).FindString(out.String()); bare != "" {
+		if bare := regexp.MustCompile(`(?m)^ +(sudo )?scomconnector(\.exe)? .*`).FindString(out); bare != "" {
 			t.Errorf("%s: %q is on no PATH", system, bare)
 		}
-		onThisSystem := strings.NewReplacer("on Linux: sudo", "", "sudo keytool", "").Replace(out.String()) // Moogsoft runs on Linux
+		onThisSystem := strings.NewReplacer("on Linux: sudo", "", "sudo keytool", "").Replace(out) // Moogsoft runs on Linux
 		if system == "windows" && strings.Contains(onThisSystem, "sudo") {
-			t.Errorf("Windows has no sudo:\n%s", out.String())
+			t.Errorf("Windows has no sudo:\n%s", out)
 		}
 	}
 }
@@ -151,12 +156,9 @@ func TestThePathsAreThoseOfTheSystem(t *testing.T) {
 			o.Primary, o.Secondary, o.Witness = "127.0.0.1", "127.0.0.1", "127.0.0.1"
 		}
 		o.Out, o.GOOS = c.out, c.system
-		var out bytes.Buffer
-		if err := Init(o, nil, &out); err != nil {
-			t.Fatal(err)
-		}
-		if !strings.Contains(out.String(), c.want) {
-			t.Errorf("%s, %s: want %q in\n%s", c.system, c.out, c.want, out.String())
+		out := mustInit(t, o, nil)
+		if !strings.Contains(out, c.want) {
+			t.Errorf("%s, %s: want %q in\n%s", c.system, c.out, c.want, out)
 		}
 	}
 }
@@ -245,10 +247,7 @@ func loads(t *testing.T, dir string) {
 func TestInitAsksOnATerminalForWhatIsMissing(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "made")
 	answers := strings.Join([]string{"", "scomc1", "scomc2", "", "scom1, scom2", `CONTOSO\svc`, "moogsoft", "moog", "https://moog/", dir, "", "n"}, "\n") + "\n"
-	var out bytes.Buffer
-	if err := Init(Options{}, strings.NewReader(answers), &out); err != nil {
-		t.Fatal(err)
-	}
+	out := mustInit(t, Options{}, strings.NewReader(answers))
 	c, _ := settings.ParseCluster(settings.ClusterFileName, []byte(read(t, dir, "primary", settings.ClusterFileName)), settings.Options{})
 	if len(c.ScomServers) != 2 || c.ScomServers[1].Name != "scom2" || c.ScomServers[0].Domain != "CONTOSO" || c.ScomServers[0].UserId != "svc" {
 		t.Errorf("the consoles became %+v", c.ScomServers)
@@ -259,7 +258,7 @@ func TestInitAsksOnATerminalForWhatIsMissing(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(dir, "witness")); err == nil {
 		t.Error("there is a witness that nobody asked for")
 	}
-	questions, _, _ := strings.Cut(out.String(), "Made in")
+	questions, _, _ := strings.Cut(out, "Made in")
 	questions = strings.Replace(questions, strings.Join(settings.TypeNames()[1:], ", "), "{types}", 1)
 	golden(t, "questions.txt", questions+"\n")
 }
@@ -267,12 +266,9 @@ func TestInitAsksOnATerminalForWhatIsMissing(t *testing.T) {
 func TestInitAsksNothingWhenAllIsGiven(t *testing.T) {
 	o := three()
 	o.Out = filepath.Join(t.TempDir(), "made")
-	var out bytes.Buffer
-	if err := Init(o, strings.NewReader(""), &out); err != nil {
-		t.Fatal(err)
-	}
-	if !strings.HasPrefix(out.String(), "Made in") {
-		t.Errorf("it asked:\n%s", out.String())
+	out := mustInit(t, o, strings.NewReader(""))
+	if !strings.HasPrefix(out, "Made in") {
+		t.Errorf("it asked:\n%s", out)
 	}
 }
 

@@ -14,16 +14,13 @@ import (
 func initialised(t *testing.T, o Options) (*settings.Node, *settings.Cluster, string) {
 	t.Helper()
 	o.Out = filepath.Join(t.TempDir(), "made")
-	var out bytes.Buffer
-	if err := Init(o, nil, &out); err != nil {
-		t.Fatal(err)
-	}
+	out := mustInit(t, o, nil)
 	node, faults := settings.LoadNode(filepath.Join(o.Out, "primary", nodeFile))
 	if len(faults) > 0 {
 		t.Fatal(faults)
 	}
 	c, _ := settings.ParseCluster("", []byte(read(t, o.Out, "primary", settings.ClusterFileName)), settings.Options{})
-	return node, c, out.String()
+	return node, c, out
 }
 
 func TestANamedConnectorSharesNothingWithTheFirst(t *testing.T) {

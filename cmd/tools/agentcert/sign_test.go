@@ -74,6 +74,13 @@ func signFor(t *testing.T, a *Authority, c certreq) (IssuedCert, *x509.Certifica
 	return i, cert
 }
 
+func put(t *testing.T, dir, name string, data []byte) {
+	t.Helper()
+	if err := os.WriteFile(filepath.Join(dir, name), data, 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
 var plain = certreq{names: []string{"sql07.dmz.example.com"}, spec: 1, provider: schannel}
 
 // An agent and a management server authenticate each other.
@@ -147,9 +154,7 @@ func TestOpenSSLAcceptsTheCertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(dir, "cert"), encodePEM(cert), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	put(t, dir, "cert", encodePEM(cert))
 	for _, purpose := range []string{"sslserver", "sslclient"} {
 		openssl("verify", "-x509_strict", "-purpose", purpose, "-CAfile", filepath.Join(a.dir, RootFile), "cert")
 	}
@@ -181,24 +186,17 @@ func TestTheInstallerSetsWhatSCOMReads(t *testing.T) {
 func TestWhoMayBeSignedForByAList(t *testing.T) {
 	a := someAuthority(t)
 	share := t.TempDir()
-	put := func(name string, data []byte) {
-		t.Helper()
-		if err := os.WriteFile(filepath.Join(share, name), data, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	put("new.req", plain.text(t))
-	put("server.REQ", certreq{names: []string{"MS1.example.com"}, bits: 2049, spec: 1, provider: schannel}.text(t))
-	put("half.csr", plain.text(t)[:200])
-	put("broken.csr", []byte("hello"))
-	put("notes.txt", []byte("hello"))
+
+	put(t, share, "new.req", plain.text(t))
+	put(t, share, "server.REQ", certreq{names: []string{"MS1.example.com"}, bits: 2049, spec: 1, provider: schannel}.text(t))
+	put(t, share, "half.csr", plain.text(t)[:200])
+	put(t, share, "broken.csr", []byte("hello"))
+	put(t, share, "notes.txt", []byte("hello"))
 	if err := os.Symlink("new.req", filepath.Join(share, "link.req")); err != nil {
 		t.Fatal(err)
 	}
 	servers := inUTF16(t, []byte("# ours\r\nms1.EXAMPLE.com\r\n"))
-	if err := os.WriteFile(filepath.Join(a.dir, ServersFile), servers, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	put(t, a.dir, ServersFile, servers)
 	look := func() map[string]FoundRequest {
 		t.Helper()
 		found, _, err := a.ScanRequests(share, time.Now())
@@ -224,12 +222,12 @@ func TestWhoMayBeSignedForByAList(t *testing.T) {
 	if f.State != StateSigned || !a.HasInstaller(&f, share) {
 		t.Errorf("after signing: %+v", f)
 	}
-	put(filepath.Base(f.InstallerFile), []byte("calc.exe"))
+	put(t, share, filepath.Base(f.InstallerFile), []byte("calc.exe"))
 	if a.HasInstaller(&f, share) {
 		t.Error("an installer that somebody has changed counts as ours")
 	}
 	other := certreq{names: plain.names, bits: 2050, spec: 1, provider: schannel}
-	put("new.req", other.text(t))
+	put(t, share, "new.req", other.text(t))
 	if f := look()["new.req"]; f.State != StateWaiting || f.ConfirmReason == "" {
 		t.Errorf("a second key for a name that has a certificate: %+v", f)
 	}
@@ -240,9 +238,7 @@ func TestTwoRequestsForOneNameWaitForAPerson(t *testing.T) {
 	a := someAuthority(t)
 	share, other := t.TempDir(), certreq{names: plain.names, bits: 2050, spec: 1, provider: schannel}
 	for name, r := range map[string]certreq{"1.req": plain, "2.req": other} {
-		if err := os.WriteFile(filepath.Join(share, name), r.text(t), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		put(t, share, name, r.text(t))
 	}
 	look := func() []FoundRequest {
 		t.Helper()
@@ -325,9 +321,7 @@ func TestOpenSaysWhatIsWrongWithTheRootFile(t *testing.T) {
 		string(root) + string(root): " has 2 certificates, not one",
 		"hello":                     ": there is no certificate in it",
 	} {
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		put(t, dir, RootFile, []byte(text))
 		if _, err := Open(dir); err == nil || err.Error() != RootFile+want {
 			t.Errorf("got %v, want %s", err, RootFile+want)
 		}

@@ -1,10 +1,7 @@
 package doctor
 
 import (
-	"encoding/json"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -367,14 +364,8 @@ func TestANodeWithoutTheFile(t *testing.T) {
 	for password, want := range map[string]Result{"file:scom-password": ResultOK, "plain:(hidden)": ResultNotTried} {
 		w := newWard(t, scomtest.Options{}, publishertest.Options{})
 		inUse := fmt.Sprintf(`{"ScomServers": [%s], "MoogServers": [%s]}`, swap(w.scom[0], "file:scom-password", password), w.moog[0])
-		srv := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == "/api/v1/config" {
-				json.NewEncoder(rw).Encode(v1.Settings{Version: 7, Text: inUse})
-				return
-			}
-			json.NewEncoder(rw).Encode(v1.Status{Node: "primary", Leader: "secondary", Verdict: v1.Verdict{Level: v1.OK}, Config: v1.ConfigState{Version: 7}})
-		}))
-		w.opt.NodeFile, w.opt.URL = filepath.Join(w.dir, "node.json"), srv.URL
+		w.runNode(v1.Status{Node: "primary", Leader: "secondary", Verdict: v1.Verdict{Level: v1.OK}, Config: v1.ConfigState{Version: 7}}, inUse)
+		w.opt.NodeFile = filepath.Join(w.dir, "node.json")
 		w.put("node.json", w.node)
 		if err := os.Mkdir(filepath.Join(w.dir, "data", "raft"), 0o700); err != nil { // it has been a member before
 			t.Fatal(err)
@@ -385,7 +376,6 @@ func TestANodeWithoutTheFile(t *testing.T) {
 		if h, found := hop(r, "scom scom1 log-on"); found != (want == ResultOK) || found && h.Result != ResultOK {
 			t.Errorf("%s: log-on %+v, found: %v", password, h, found)
 		}
-		srv.Close()
 	}
 }
 
@@ -423,15 +413,7 @@ func TestTheRunningNodeIsAsked(t *testing.T) {
 			s.Pipelines = []v1.Pipeline{well.Pipelines[0]}
 			c.change(&s)
 			inUse := fmt.Sprintf(`{"ScomServers": [%s], "MoogServers": [%s]}`, swap(w.scom[0], `"scom1"`, `"in-use"`), w.moog[0])
-			srv := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
-				if r.URL.Path == "/api/v1/config" {
-					json.NewEncoder(rw).Encode(v1.Settings{Version: 7, Text: inUse})
-					return
-				}
-				json.NewEncoder(rw).Encode(s)
-			}))
-			defer srv.Close()
-			w.opt.URL = srv.URL
+			w.runNode(s, inUse)
 			r := w.examine()
 			w.must(r, c.where, c.want, c.says)
 			if c.name == "the account is left alone" {

@@ -62,6 +62,13 @@ func TestJudgements(t *testing.T) {
 		{"not ours", evaluateWriteError(fmt.Errorf("open: %w", os.ErrPermission)), ResultFail, "permission denied"},
 		{"rows", evaluatePoll(alertStats{rows: 4, open: 1, closed: 2, duration: 5 * time.Millisecond}), ResultOK,
 			"3 alerts changed in the last hour: 1 open, 2 closed; 4 rows in 5ms"},
+		{"events", evaluateEvents(12, nil), ResultOK, "12 events"},
+		{"no events", evaluateEvents(0, nil), ResultWarning, "no event in the last hour"},
+		{"events of a web console", evaluateEvents(0, &alert.Fault{Cause: alert.CauseNoEvents, Err: errors.New("it is a web console")}),
+			ResultWarning, "queried for alerts only"},
+		{"slow events", evaluateEvents(0, &alert.Fault{Cause: alert.CauseSlow, Err: errors.New("too slow")}), ResultFail, "too slow"},
+		{"the run has no time left", evaluateOpenAlerts(alertStats{}, alertStats{}, context.DeadlineExceeded), ResultWarning, ""},
+		{"the console's own timeout", evaluateLaterQueryError(&alert.Fault{Class: alert.FaultTimeout, Err: context.DeadlineExceeded}), ResultFail, ""},
 		{"an old one", evaluateVersion(scom.Features{
 			LoggedOnAt:   time.Now(),
 			CSRF:         scom.Unsupported,
@@ -132,24 +139,6 @@ func TestStepsNotTriedForOneReasonShareALine(t *testing.T) {
 		"fail", "not tried", "not tried")
 	if out.String() != want {
 		t.Errorf("got\n%swant\n%s", out.String(), want)
-	}
-}
-
-func TestJudgementsOfEvents(t *testing.T) {
-	for _, c := range []struct {
-		rows   int
-		err    error
-		result Result
-		seen   string
-	}{
-		{12, nil, ResultOK, "12 events"},
-		{0, nil, ResultWarning, "no event in the last hour"},
-		{0, &alert.Fault{Cause: alert.CauseNoEvents, Err: errors.New("it is a web console")}, ResultWarning, "queried for alerts only"},
-		{0, &alert.Fault{Cause: alert.CauseSlow, Err: errors.New("too slow")}, ResultFail, "too slow"},
-	} {
-		if f := evaluateEvents(c.rows, c.err); f.result != c.result || !strings.Contains(f.observed, c.seen) || f.result != ResultOK && f.remedy == "" {
-			t.Errorf("%d rows, %v: got %+v", c.rows, c.err, f)
-		}
 	}
 }
 

@@ -2,15 +2,19 @@ package doctor
 
 import (
 	"crypto/tls"
+	"encoding/json"
 	"fmt"
 	"io/fs"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/freeport"
@@ -81,6 +85,19 @@ func (w *ward) serveLAM(name string, opt publishertest.Options, leaf publisherte
 	w.t.Cleanup(l.Close)
 	w.moog = append(w.moog, fmt.Sprintf(`{"MoogUrl": %q, "MoogAddressDisplay": %q, "MoogPublicKey": "ca.crt"}`, l.URL(), name))
 	return l
+}
+
+// runNode serves the API of the ward's node, whose settings in use have the version 7.
+func (w *ward) runNode(status v1.Status, inUse string) {
+	server := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/api/v1/config" {
+			json.NewEncoder(rw).Encode(v1.Settings{Version: 7, Text: inUse})
+			return
+		}
+		json.NewEncoder(rw).Encode(status)
+	}))
+	w.t.Cleanup(server.Close)
+	w.opt.URL = server.URL
 }
 
 func (w *ward) issue(leaf publishertest.LeafOptions) *publishertest.Cert {

@@ -1,10 +1,8 @@
 package doctor
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -17,10 +15,7 @@ const sentKey = "CONTOSO-MG::5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01"
 
 // leaderNames runs a node whose status names these open alerts of the destination d.
 func (w *ward) leaderNames(keys ...string) {
-	s := v1.Status{Node: "primary", Leader: "primary", SyncBacks: []v1.SyncBack{{Destination: "d", SampleKeys: keys}}}
-	srv := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, _ *http.Request) { json.NewEncoder(rw).Encode(s) }))
-	w.t.Cleanup(srv.Close)
-	w.opt.URL = srv.URL
+	w.runNode(v1.Status{Node: "primary", Leader: "primary", SyncBacks: []v1.SyncBack{{Destination: "d", SampleKeys: keys}}}, "")
 }
 
 func (w *ward) post(url, body string) {
