@@ -21,10 +21,7 @@ func TestWhyTheFilterHoldsAnAlertBack(t *testing.T) {
 			`"not (name contains \"CPU\")" name="CPU \"busy\"` + strings.Repeat("ü", 40) + `"`, `"resolutionState > 3" resolutionState="0"`,
 		},
 	} {
-		n, err := Compile(Config{ManagementGroup: "MG", Filter: filter})
-		if err != nil {
-			t.Fatalf("%s: %v", filter, err)
-		}
+		n := compile(t, Config{ManagementGroup: "MG", Filter: filter})
 		if n.Wants(a) {
 			t.Fatalf("%s lets it through", filter)
 		}

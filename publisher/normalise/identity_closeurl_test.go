@@ -19,10 +19,7 @@ func TestTheFieldsOfCloseURLDecideWhetherTheIDClosesAVanishedAlert(t *testing.T)
 		"made of the row":   {closing: normalise.CloseConfig{KeyFields: []string{"ref", "key"}}, want: false},
 		"without any close": {closing: normalise.CloseConfig{NoCloses: true}, want: true},
 	} {
-		n, err := normalise.Compile(normalise.Config{Shape: normalise.ListedShape, Mapping: mapping, Closes: c.closing})
-		if err != nil {
-			t.Fatal(err)
-		}
+		n := normalise.MustCompile(t, normalise.Config{Shape: normalise.ListedShape, Mapping: mapping, Closes: c.closing})
 		vanished := &alert.Alert{ID: alert.ID{1}, ResolutionState: alert.StateClosed}
 		if _, got := n.AppendVanished(nil, vanished, ""); got != c.want {
 			t.Errorf("%s: a close without a memory is possible: got %t, want %t", name, got, c.want)
@@ -32,10 +29,7 @@ func TestTheFieldsOfCloseURLDecideWhetherTheIDClosesAVanishedAlert(t *testing.T)
 
 func TestEachOwnEventHasItsOwnIDInCloseURL(t *testing.T) {
 	closing := normalise.CloseConfig{KeyFields: []string{"alias"}}
-	n, err := normalise.Compile(normalise.Config{Shape: normalise.ListedShape, Mapping: map[string]string{"alias": "id"}, Closes: closing})
-	if err != nil {
-		t.Fatal(err)
-	}
+	n := normalise.MustCompile(t, normalise.Config{Shape: normalise.ListedShape, Mapping: map[string]string{"alias": "id"}, Closes: closing})
 	body := func(kind string, severity int) string {
 		event, err := n.AppendSelfEvent(nil, alert.SelfEvent{Kind: kind, Severity: severity})
 		if err != nil {

@@ -31,10 +31,7 @@ func TestAVanishedAlertIsClosedWithoutAMemoryOnlyIfItsIDIsTheKey(t *testing.T) {
 		{normalise.ListedShape, fields{"ticket": "host + '/' + name", "scom_id": "id"}, false, "ticket"},
 		{normalise.ListedShape, fields{"incidentId": "event.source", "scom": "event.signature"}, false, "incidentId"},
 	} {
-		n, err := normalise.Compile(normalise.Config{ManagementGroup: "MG", Shape: c.shape, Mapping: c.mapping})
-		if err != nil {
-			t.Fatal(err)
-		}
+		n := normalise.MustCompile(t, normalise.Config{ManagementGroup: "MG", Shape: c.shape, Mapping: c.mapping})
 		_, made := n.AppendVanished(nil, &alert.Alert{ID: alert.ID{1}, ResolutionState: alert.StateClosed}, "")
 		if made != c.byID || !n.MayBeKey(c.key) {
 			t.Errorf("%v: closed by id: got %t, want %t; %s may be the key: %t", c.mapping, made, c.byID, c.key, n.MayBeKey(c.key))
@@ -43,10 +40,7 @@ func TestAVanishedAlertIsClosedWithoutAMemoryOnlyIfItsIDIsTheKey(t *testing.T) {
 }
 
 func TestAlertsWithOneMappedSignatureHaveOneKey(t *testing.T) {
-	n, err := normalise.Compile(normalise.Config{ManagementGroup: "MG", Shape: pagerduty.Shape, Mapping: map[string]string{"signature": "name"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	n := normalise.MustCompile(t, normalise.Config{ManagementGroup: "MG", Shape: pagerduty.Shape, Mapping: map[string]string{"signature": "name"}})
 	for _, id := range []alert.ID{{1}, {2}} {
 		if got := n.Key(n.Identity(&alert.Alert{ID: id, Name: "disk: full"})); got != "disk: full" {
 			t.Errorf("got the key %q", got)

@@ -70,19 +70,14 @@ func TestAnEventNamesWhatRepeatsAndNotItself(t *testing.T) {
 }
 
 func TestTheLevelOfAnEventIsItsSeverity(t *testing.T) {
-	n := normalise.MustCompile(t, forEvents(nil))
 	for level, want := range map[alert.Level]int{
 		alert.LevelError: 4, alert.LevelWarning: 2, alert.LevelInformation: 1, alert.LevelAuditFailure: 2, alert.LevelAuditSuccess: 1, alert.LevelUnknown: 1,
 	} {
 		a := crash()
 		a.LogEntry.Level, a.Severity = level, level.Severity()
-		body, err := n.Append(nil, a)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var e struct{ Severity int }
-		if err := json.Unmarshal(body, &e); err != nil || e.Severity != want {
-			t.Errorf("%s: got %d, %v, want %d", level, e.Severity, err, want)
+		event := normalise.MustAppend(t, forEvents(nil), a)
+		if got := decodeAs[struct{ Severity int }](t, event).Severity; got != want {
+			t.Errorf("%s: got %d, want %d", level, got, want)
 		}
 	}
 }

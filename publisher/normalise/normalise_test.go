@@ -130,13 +130,9 @@ func golden(t *testing.T, name string, got []byte) {
 }
 
 func TestPayloadOfEveryNastyAlert(t *testing.T) {
-	n := compile(t, settings())
 	for name, a := range nasty() {
 		t.Run(name, func(t *testing.T) {
-			got, err := n.Append(nil, a)
-			if err != nil {
-				t.Fatal(err)
-			}
+			got := mustAppend(t, settings(), a)
 			if !utf8.Valid(got) {
 				t.Errorf("not UTF-8: %q", got)
 			}

@@ -8,15 +8,6 @@ import (
 	"scomconnector/poller/alert"
 )
 
-func compileFilters(t *testing.T, own, global string) *Normaliser {
-	t.Helper()
-	n, err := Compile(Config{Filter: own, GlobalFilter: global})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return n
-}
-
 func TestAnAlertMustPassBothFilters(t *testing.T) {
 	const fails, undecided = "int(name) > 0", "managementPack == 'SQL'"
 	longest := "name != '" + strings.Repeat("x", MaxExpressionBytes-len("name != ''")) + "'"
@@ -41,7 +32,7 @@ func TestAnAlertMustPassBothFilters(t *testing.T) {
 		"excluded without the rule": {own: undecided, global: "name != 'Disk'", want: mayBeFalse},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := compileFilters(t, c.own, c.global)
+			n := compile(t, Config{Filter: c.own, GlobalFilter: c.global})
 			if got := n.evaluate(&alert.Alert{Name: "Disk"}); got != c.want {
 				t.Errorf("got the verdict %d, want %d", got, c.want)
 			}
@@ -64,14 +55,14 @@ func TestAnInstanceInTheGlobalFilterLeavesTheFiltersHostAlone(t *testing.T) {
 	a := &alert.Alert{ObjectPath: "sql01.contoso.com.MSSQLSERVER"}
 	const own = "host == 'sql01.contoso.com'"
 	for _, global := range []string{"", "host != 'sql02.contoso.com.MSSQLSERVER'"} {
-		if !compileFilters(t, own, global).Wants(a) {
+		if !compile(t, Config{Filter: own, GlobalFilter: global}).Wants(a) {
 			t.Errorf("the alert is excluded with the GlobalFilter %q", global)
 		}
 	}
 }
 
 func TestACauseNamesItsFilterAlsoInARecord(t *testing.T) {
-	n := compileFilters(t, "name == 'a' and name == 'b' and name == 'c' and name == 'd'", "name != 'Disk'")
+	n := compile(t, Config{Filter: "name == 'a' and name == 'b' and name == 'c' and name == 'd'", GlobalFilter: "name != 'Disk'"})
 	var labels []string
 	for _, f := range n.WhyFiltered(&alert.Alert{Name: "Disk"}) {
 		labels = append(labels, f.Label())

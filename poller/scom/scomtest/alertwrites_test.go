@@ -11,8 +11,7 @@ import (
 func TestAnInvalidChangeOfStateIsRejected(t *testing.T) {
 	g := scomtest.New(scomtest.Options{})
 	ids := []string{g.Raise(scomtest.Alert{})}
-	p := serve(t, g.Console(scomtest.ConsoleOptions{}))
-	p.logOn(goodLogOn)
+	p := loggedOn(t, g.Console(scomtest.ConsoleOptions{}))
 	for _, request := range []any{
 		map[string]any{"alertIds": ids, "resolutionState": 256},
 		map[string]any{"alertIds": ids, "resolutionState": -1},
@@ -29,8 +28,7 @@ func TestAnInvalidChangeOfStateIsRejected(t *testing.T) {
 func TestResetOnCloseAllowsTheCloseOfAnUnhealthyMonitorsAlert(t *testing.T) {
 	g := scomtest.New(scomtest.Options{ResetOnClose: true})
 	id := g.Raise(scomtest.Alert{IsMonitorAlert: true, Unhealthy: true})
-	p := serve(t, g.Console(scomtest.ConsoleOptions{}))
-	p.logOn(goodLogOn)
+	p := loggedOn(t, g.Console(scomtest.ConsoleOptions{}))
 	_, body, _ := p.do("data/alertResolutionStates", map[string]any{"alertIds": []string{id}, "resolutionState": 255})
 	if !strings.Contains(body, `"isFailure":false`) {
 		t.Errorf("got %s", body)
@@ -40,8 +38,7 @@ func TestResetOnCloseAllowsTheCloseOfAnUnhealthyMonitorsAlert(t *testing.T) {
 func TestDetailsAreWrittenWhole(t *testing.T) {
 	g := scomtest.New(scomtest.Options{})
 	id := g.Raise(scomtest.Alert{Owner: "jo", TicketID: "INC1", CustomFields: [10]string{2: "three"}, Priority: 1, Severity: 1})
-	p := serve(t, g.Console(scomtest.ConsoleOptions{}))
-	p.logOn(goodLogOn)
+	p := loggedOn(t, g.Console(scomtest.ConsoleOptions{}))
 	_, body, _ := p.do("data/alertDetails/"+id, nil)
 	var d map[string]any
 	if err := json.Unmarshal([]byte(body), &d); err != nil || d["priority"] != "Normal" || d["severity"] != "Warning" || d["resolutionState"] != "0" {

@@ -62,8 +62,7 @@ func TestRequestsOfOtherClientsAreAccepted(t *testing.T) {
 
 func TestTheTokenLooksLikeARealOne(t *testing.T) {
 	g := scomtest.New(scomtest.Options{})
-	p := serve(t, g.Console(scomtest.ConsoleOptions{NeedsTokenCookie: true, AcceptsRawToken: true}))
-	p.logOn(goodLogOn)
+	p := loggedOn(t, g.Console(scomtest.ConsoleOptions{NeedsTokenCookie: true, AcceptsRawToken: true}))
 	raw := p.cookie[1].Value
 	if !regexp.MustCompile(`^[A-Za-z0-9_-]{40,}%3a[A-Za-z0-9_-]{40,}$`).MatchString(raw) {
 		t.Errorf("the cookie holds %s", raw)
@@ -85,8 +84,7 @@ func TestResolutionStatesHaveTheNamesThatAdministratorsGive(t *testing.T) {
 	for _, n := range []int{0, 236, 249, 42} {
 		g.Raise(scomtest.Alert{ResolutionState: n, LastModified: time.Now().Add(time.Duration(n) * time.Second)})
 	}
-	p := serve(t, g.Console(scomtest.ConsoleOptions{}))
-	p.logOn(goodLogOn)
+	p := loggedOn(t, g.Console(scomtest.ConsoleOptions{}))
 	shown := func() (list []string) {
 		for _, r := range p.alerts("", "resolutionstate").Rows {
 			name, _ := r["resolutionstate"].(string)
@@ -106,8 +104,7 @@ func TestResolutionStatesHaveTheNamesThatAdministratorsGive(t *testing.T) {
 	if _, list, _ := p.do("resources/alertResolutionStates", nil); !strings.Contains(list, `{"name":"Anerkannt","selected":false,"value":"249"}`) || strings.Contains(list, "Ticket") {
 		t.Errorf("the list is %s", list)
 	}
-	old := serve(t, g.Console(scomtest.ConsoleOptions{NoStateList: true}))
-	old.logOn(goodLogOn)
+	old := loggedOn(t, g.Console(scomtest.ConsoleOptions{NoStateList: true}))
 	if status, _, _ := old.do("resources/alertResolutionStates", nil); status != 404 {
 		t.Errorf("without the list: %d", status)
 	}

@@ -101,6 +101,14 @@ func (p *plainClient) logOn(text string) int {
 
 const goodLogOn = `(Network):CONTOSO\svc-moogsoft:simulated`
 
+// loggedOn starts a console, and returns a client with a session.
+func loggedOn(t testing.TB, c *scomtest.Console) *plainClient {
+	t.Helper()
+	p := serve(t, c)
+	p.logOn(goodLogOn)
+	return p
+}
+
 // table is a response of data/alert.
 type table struct {
 	TableColumns []struct {

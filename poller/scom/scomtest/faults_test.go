@@ -1,7 +1,6 @@
 package scomtest_test
 
 import (
-	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -40,8 +39,7 @@ func inBubble(t *testing.T, c *scomtest.Console) *plainClient {
 
 func TestFaultsAffectOnlySelectedRequests(t *testing.T) {
 	c := scomtest.New(scomtest.Options{}).Console(scomtest.ConsoleOptions{})
-	p := serve(t, c)
-	p.logOn(goodLogOn)
+	p := loggedOn(t, c)
 	statuses := func(path string, n int) (list []int) {
 		for range n {
 			status, _, _ := p.do(path, nil)
@@ -106,7 +104,7 @@ func TestDownCutsRunningResponses(t *testing.T) {
 				t.Errorf("got %v, want an answer that breaks off", err)
 			}
 		})
-		wait(t, 5*time.Second)
+		synctest.Sleep(5 * time.Second)
 		c.SetFaults(scomtest.Faults{Down: true})
 		wg.Wait()
 		c.SetFaults(scomtest.Faults{Hang: true})
@@ -116,18 +114,10 @@ func TestDownCutsRunningResponses(t *testing.T) {
 				t.Errorf("released after %v: %v", time.Since(start), err)
 			}
 		})
-		wait(t, 5*time.Second)
+		synctest.Sleep(5 * time.Second)
 		c.Heal()
 		wg.Wait()
 	})
-}
-
-func wait(t *testing.T, d time.Duration) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), d)
-	defer cancel()
-	<-ctx.Done()
-	synctest.Wait()
 }
 
 func TestCloseAbortsRunningRequests(t *testing.T) {

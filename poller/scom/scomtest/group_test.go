@@ -25,8 +25,7 @@ func (m *manualClock) add(d time.Duration) { m.at = m.at.Add(d) }
 func TestLateCommitsBecomeVisibleLate(t *testing.T) {
 	clock := newManualClock()
 	g := scomtest.New(withoutDuplicates(scomtest.Options{Now: clock.now}))
-	p := serve(t, g.Console(scomtest.ConsoleOptions{}))
-	p.logOn(goodLogOn)
+	p := loggedOn(t, g.Console(scomtest.ConsoleOptions{}))
 	since := `LastModified >= '2026-01-02T03:04:05Z'`
 	late := g.RaiseLate(scomtest.Alert{Name: "late"}, 30*time.Second)
 	clock.add(time.Second)
@@ -58,8 +57,7 @@ func TestLateCommitsBecomeVisibleLate(t *testing.T) {
 func TestQueriesForChangesAreComplete(t *testing.T) {
 	clock := newManualClock()
 	g := scomtest.New(withoutDuplicates(scomtest.Options{Now: clock.now, LateCommit: lateUpTo(30*time.Second, 0.5)}))
-	p := serve(t, g.Console(scomtest.ConsoleOptions{}))
-	p.logOn(goodLogOn)
+	p := loggedOn(t, g.Console(scomtest.ConsoleOptions{}))
 	r := rand.New(rand.NewPCG(1, 2))
 	var ids []string
 	for round := range 60 {
@@ -127,8 +125,7 @@ func TestVersionsOfOneAlertAreNewer(t *testing.T) {
 func TestVersionLogTracksReturnedVersions(t *testing.T) {
 	g := scomtest.New(withoutDuplicates(scomtest.Options{}))
 	c := g.Console(scomtest.ConsoleOptions{})
-	p := serve(t, c)
-	p.logOn(goodLogOn)
+	p := loggedOn(t, c)
 	var ids []string
 	for range 2000 {
 		ids = append(ids, g.Raise(scomtest.Alert{Description: "some words to make the answer long enough to be cut in its middle"}))
@@ -188,8 +185,7 @@ func TestGroomRemovesOnlyOldClosedAlerts(t *testing.T) {
 func TestWithoutVersionLog(t *testing.T) {
 	g := scomtest.New(scomtest.Options{NoVersionLog: true})
 	g.Raise(scomtest.Alert{})
-	p := serve(t, g.Console(scomtest.ConsoleOptions{}))
-	p.logOn(goodLogOn)
+	p := loggedOn(t, g.Console(scomtest.ConsoleOptions{}))
 	if got := len(p.alerts("", "id").ids()); got != 1 {
 		t.Errorf("got %d alerts", got)
 	}

@@ -16,8 +16,7 @@ func TestRowsLookAsInTheSamples(t *testing.T) {
 	g := scomtest.New(withoutDuplicates(scomtest.Options{Now: func() time.Time { return now }}))
 	g.Raise(scomtest.Alert{ID: "D3144AC9-4316-45CE-94B9-F50936219E24", Name: "It \"is\" bad\x01\xff", Severity: scomtest.Error, Priority: 2, ResolutionState: 0, RepeatCount: 7, IsMonitorAlert: true})
 	now = now.Add(49*time.Hour + 1500*time.Microsecond)
-	p := serve(t, g.Console(scomtest.ConsoleOptions{}))
-	p.logOn(goodLogOn)
+	p := loggedOn(t, g.Console(scomtest.ConsoleOptions{}))
 	tab := p.alerts("", "id", "Severity", "priority", "resolutionstate", "repeatcount", "ismonitoralert", "name", "age", "timeadded", "lastmodified", "lastmodifiedutc", "monitoringclassid", "owner")
 	want := map[string]any{
 		"id": "d3144ac9-4316-45ce-94b9-f50936219e24", "severity": "Error", "priority": 2.0, "resolutionstate": "New", "repeatcount": 7.0,
@@ -59,8 +58,7 @@ func TestColumnsWithMisleadingIDs(t *testing.T) {
 	g := scomtest.New(withoutDuplicates(scomtest.Options{Now: func() time.Time { return now }}))
 	g.Raise(scomtest.Alert{Name: "a", ObjectFullName: "Microsoft.Windows.Computer:web1.contoso.com"})
 	now = now.Add(49 * time.Hour)
-	p := serve(t, g.Console(scomtest.ConsoleOptions{}))
-	p.logOn(goodLogOn)
+	p := loggedOn(t, g.Console(scomtest.ConsoleOptions{}))
 	row := p.alerts("", "timeresolutionstatelastmodified", "classid").Rows[0]
 	if row["timeresolutionstatelastmodified"] != "2 days, 1 hours" || row["classid"] != "Microsoft.Windows.Computer" {
 		t.Errorf("got %v, want a duration and a class's name", row)
@@ -71,8 +69,7 @@ func TestColumnsWithMisleadingIDs(t *testing.T) {
 func TestNullHasThreeForms(t *testing.T) {
 	g := scomtest.New(scomtest.Options{})
 	g.Populate(300, time.Hour)
-	p := serve(t, g.Console(scomtest.ConsoleOptions{}))
-	p.logOn(goodLogOn)
+	p := loggedOn(t, g.Console(scomtest.ConsoleOptions{}))
 	faces := map[string]int{}
 	for _, r := range p.alerts("", "id", "owner").Rows {
 		switch v, ok := r["owner"]; {
@@ -95,8 +92,7 @@ func TestRowsHaveNoOrderAndRepeat(t *testing.T) {
 		for i := range 200 {
 			g.Raise(scomtest.Alert{ID: fmt.Sprintf("00000000-0000-4000-8000-%012d", i)})
 		}
-		p := serve(t, g.Console(scomtest.ConsoleOptions{}))
-		p.logOn(goodLogOn)
+		p := loggedOn(t, g.Console(scomtest.ConsoleOptions{}))
 		var ids []string
 		for _, r := range p.alerts("", "id").Rows {
 			ids = append(ids, r["id"].(string))
@@ -121,8 +117,7 @@ func TestQueryForms(t *testing.T) {
 	g := scomtest.New(withoutDuplicates(scomtest.Options{Groups: map[string][]string{"web": {object}}}))
 	in := g.Raise(scomtest.Alert{ObjectID: object})
 	out := g.Raise(scomtest.Alert{})
-	p := serve(t, g.Console(scomtest.ConsoleOptions{}))
-	p.logOn(goodLogOn)
+	p := loggedOn(t, g.Console(scomtest.ConsoleOptions{}))
 	cases := []struct {
 		body   string
 		want   []string
@@ -165,8 +160,7 @@ func TestShapes(t *testing.T) {
 	row := func(s scomtest.Shape, columns ...string) string {
 		g := scomtest.New(withoutDuplicates(scomtest.Options{Shape: s, Now: func() time.Time { return now }}))
 		g.Raise(scomtest.Alert{ID: "d3144ac9-4316-45ce-94b9-f50936219e24", Severity: scomtest.Error, Priority: 1, IsMonitorAlert: true})
-		p := serve(t, g.Console(scomtest.ConsoleOptions{}))
-		p.logOn(goodLogOn)
+		p := loggedOn(t, g.Console(scomtest.ConsoleOptions{}))
 		_, body, _ := p.do("data/alert", map[string]any{"displayColumns": columns})
 		for _, id := range []string{`{"field":"id","header":"Id","type":null,"hidden":true}`, `"id":"d3144ac9-4316-45ce-94b9-f50936219e24"`} {
 			if s.UpperCaseKeys {
@@ -218,8 +212,7 @@ func TestShapes(t *testing.T) {
 
 func TestColumnList(t *testing.T) {
 	g := scomtest.New(scomtest.Options{})
-	p := serve(t, g.Console(scomtest.ConsoleOptions{}))
-	p.logOn(goodLogOn)
+	p := loggedOn(t, g.Console(scomtest.ConsoleOptions{}))
 	_, body, _ := p.do("resources/alertColumns", nil)
 	var list []struct {
 		Name         *string
@@ -252,8 +245,7 @@ func TestColumnList(t *testing.T) {
 	if _, body, _ := p.do("resources/alertColumns", nil); strings.Contains(body, "description") || !strings.Contains(body, "lastmodified") {
 		t.Errorf("only what is needed: got %s", body)
 	}
-	old := serve(t, g.Console(scomtest.ConsoleOptions{NoColumnList: true}))
-	old.logOn(goodLogOn)
+	old := loggedOn(t, g.Console(scomtest.ConsoleOptions{NoColumnList: true}))
 	if status, _, _ := old.do("resources/alertColumns", nil); status != 404 {
 		t.Errorf("without the list: got %d, want 404", status)
 	}

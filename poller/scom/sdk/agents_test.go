@@ -1,13 +1,9 @@
 package sdk_test
 
 import (
-	"bytes"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
-	"net/http/cookiejar"
 	"slices"
 	"strings"
 	"testing"
@@ -15,48 +11,6 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/poller/scom/sdk/sdktest"
 )
-
-// caller speaks to the gateway without the client's rules.
-type caller struct {
-	testing.TB
-	http.Client
-	url string
-}
-
-func (w *world) logOn(user string) *caller {
-	w.t.Helper()
-	jar, err := cookiejar.New(nil)
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	c := &caller{w.t, http.Client{Jar: jar}, w.server.URL + "/OperationsManager/"}
-	if code, text := c.post("authenticate", base64.StdEncoding.EncodeToString([]byte(`(Network):CONTOSO\`+user+":"+password))); code != http.StatusOK {
-		w.t.Fatalf("log-on: %d %s", code, text)
-	}
-	return c
-}
-
-func (c *caller) post(path string, body any) (int, string) {
-	c.Helper()
-	text, err := json.Marshal(body)
-	if err != nil {
-		c.Fatal(err)
-	}
-	return c.done(c.Post(c.url+path, "application/json", bytes.NewReader(text)))
-}
-
-func (c *caller) done(res *http.Response, err error) (int, string) {
-	c.Helper()
-	if err != nil {
-		c.Fatal(err)
-	}
-	defer res.Body.Close()
-	text, err := io.ReadAll(res.Body)
-	if err != nil {
-		c.Fatal(err)
-	}
-	return res.StatusCode, string(text)
-}
 
 func TestAgentsAreListedAndGetOtherServers(t *testing.T) {
 	w := newWorld(t, options{scom: scomtest.Options{Accounts: []scomtest.Account{
@@ -69,8 +23,8 @@ func TestAgentsAreListedAndGetOtherServers(t *testing.T) {
 	agents[0].Silent, agents[1].AssignedByAD, agents[2].Manual = true, true, true
 	w.service.SetAgents([]sdktest.Server{{Name: "ms1.contoso.com"}, {Name: "ms2.contoso.com"}, {Name: "gw1.contoso.com", Gateway: true}}, agents)
 
-	c := w.logOn("admin")
-	code, text := c.done(c.Get(c.url + "data/agentStates"))
+	c := w.newSessionAs("admin")
+	code, text := c.do("GET", "data/agentStates", "")
 	var list struct {
 		Servers []struct {
 			Name      string
@@ -88,25 +42,26 @@ func TestAgentsAreListedAndGetOtherServers(t *testing.T) {
 	if !list.Servers[2].IsGateway || !a[0].Silent || a[1].Silent || !a[1].ActiveDirectory || !a[2].Manual || a[3].Primary != "ms1.contoso.com" {
 		t.Errorf("got %s", text)
 	}
-	code, text = c.post("data/agentFailover", map[string]any{"ids": []string{a[3].ID}})
+	code, text = c.do("POST", "data/agentFailover", fmt.Sprintf(`{"ids": [%q]}`, a[3].ID))
 	var failover map[string][]string
 	if err := json.Unmarshal([]byte(text), &failover); err != nil || !slices.Equal(failover[a[3].ID], []string{"ms2.contoso.com"}) {
 		t.Errorf("failover servers: %d %v: %s", code, err, text)
 	}
 
-	change := map[string]any{"ids": []string{agents[3].ID, agents[4].ID}, "primary": "MS2.contoso.com", "failover": []string{"ms1.contoso.com"}}
-	if code, text := c.post("data/agentServers", change); code != http.StatusOK {
+	change := func(ids ...string) (int, string) {
+		const request = `{"ids": ["%s"], "primary": "MS2.contoso.com", "failover": ["ms1.contoso.com"]}`
+		return c.do("POST", "data/agentServers", fmt.Sprintf(request, strings.Join(ids, `", "`)))
+	}
+	if code, text := change(agents[3].ID, agents[4].ID); code != http.StatusOK {
 		t.Fatalf("%d %s", code, text)
 	}
 	if now := w.service.Agents(); now[3].Primary != "ms2.contoso.com" || now[4].Primary != "ms2.contoso.com" || now[5].Primary != "ms1.contoso.com" {
 		t.Errorf("got %+v", now[3:6])
 	}
-	change["ids"] = []string{"00000000-0000-0000-0000-00000000ffff"}
-	if code, text := c.post("data/agentServers", change); code != http.StatusBadRequest || !strings.Contains(text, "no longer") {
+	if code, text := change("00000000-0000-0000-0000-00000000ffff"); code != http.StatusBadRequest || !strings.Contains(text, "no longer") {
 		t.Errorf("an agent that is gone: %d %s", code, text)
 	}
-	operator := w.logOn("svc")
-	if code, text := operator.done(operator.Get(operator.url + "data/agentStates")); code != http.StatusForbidden {
+	if code, text := w.newSession().do("GET", "data/agentStates", ""); code != http.StatusForbidden {
 		t.Errorf("an operator: %d %s", code, text)
 	}
 }

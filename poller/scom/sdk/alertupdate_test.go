@@ -113,10 +113,6 @@ func TestARoleThatMayOnlyRead(t *testing.T) {
 	if f, ok := errors.AsType[*alert.Fault](err); !ok || f.InDoubt || !strings.Contains(err.Error(), "does not let") {
 		t.Errorf("got %v", err)
 	}
-	if got, err := w.poll(alert.Query{Open: true}); err != nil || len(got) != 1 {
-		t.Errorf("it can read %d alerts: %v", len(got), err)
-	}
-	if n := w.group.BadLogons(`CONTOSO\svc`); n != 0 {
-		t.Errorf("%d bad log-ons", n)
-	}
+	w.wantOpenAlerts(1)
+	w.wantBadLogOns(0)
 }

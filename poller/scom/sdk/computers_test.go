@@ -38,9 +38,7 @@ func (w *world) wantPolls() {
 	if s := w.client.Status()[0]; s.LastError != "" {
 		w.t.Errorf("the server's last error: %s", s.LastError)
 	}
-	if got, err := w.poll(alert.Query{Open: true}); err != nil || len(got) != 1 {
-		w.t.Errorf("alerts: %v, %v", got, err)
-	}
+	w.wantOpenAlerts(1)
 }
 
 func (w *world) wantComputers(group string, want []string) {

@@ -47,16 +47,12 @@ func TestNothingAboutEventsHoldsUpAnAlert(t *testing.T) {
 		ended <- err
 	}()
 	w.eventually("the question about events hangs", func() bool { return w.service.RequestCount("events") > asked })
-	if got, err := w.poll(alert.Query{Open: true}); err != nil || len(got) != 1 {
-		t.Errorf("alerts, while events hang: %v, %v", got, err)
-	}
+	w.wantOpenAlerts(1)
 	w.service.SetFaults(sdktest.Faults{Request: "events", Kill: true, Count: 3})
 	<-ended
 	for range 3 {
 		_, _, _ = events(t, w.client, start) // kills the program each time
-		if got, err := w.poll(alert.Query{Open: true}); err != nil || len(got) != 1 {
-			t.Errorf("alerts, when the program for events dies: %v, %v", got, err)
-		}
+		w.wantOpenAlerts(1)
 	}
 	w.eventually("events are read again", func() bool { got, _, err := events(t, w.client, start); return err == nil && len(got) == 3 })
 }

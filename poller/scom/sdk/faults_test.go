@@ -43,9 +43,7 @@ func (w *world) storm(n int) {
 func TestABridgeKilledInTheMiddleOfAnAnswer(t *testing.T) {
 	w := newWorld(t, options{scom: scomtest.Options{DuplicateEvery: -1}})
 	w.storm(3000)
-	if got, err := w.poll(alert.Query{Open: true}); err != nil || len(got) != 3000 {
-		t.Fatalf("%d alerts, %v", len(got), err)
-	}
+	w.wantOpenAlerts(3000)
 	w.service.SetFaults(sdktest.Faults{Request: "alerts", Count: 1, StopAtRow: 2000})
 	w.service.QueueFaults(sdktest.Faults{Request: "stop", Kill: true, Count: 1})
 	rows := 0
@@ -56,21 +54,15 @@ func TestABridgeKilledInTheMiddleOfAnAnswer(t *testing.T) {
 	if rows == 0 || rows > 2000 {
 		t.Errorf("%d rows came before the kill at row 2000", rows)
 	}
-	if got, err := w.poll(alert.Query{Open: true}); err != nil || len(got) != 3000 {
-		t.Errorf("afterwards: %d alerts, %v\n%s", len(got), err, w.log)
-	}
-	if n := w.group.BadLogons(`CONTOSO\svc`); n != 0 {
-		t.Errorf("%d bad log-ons", n)
-	}
+	w.wantOpenAlerts(3000)
+	w.wantBadLogOns(0)
 }
 
 // kill -9 between two polls costs nobody anything but another log-on.
 func TestABridgeKilledWhileItIsIdle(t *testing.T) {
 	w := newWorld(t, options{})
 	id := w.raise(scomtest.Alert{Name: "x"})
-	if _, err := w.poll(alert.Query{Open: true}); err != nil {
-		t.Fatal(err)
-	}
+	w.wantOpenAlerts(1)
 	w.eventually("two processes are connected", func() bool { return len(w.service.ConnectedPIDs()) == 2 })
 	for _, pid := range w.service.ConnectedPIDs() {
 		if err := sdktest.Kill(pid); err != nil {
@@ -78,9 +70,7 @@ func TestABridgeKilledWhileItIsIdle(t *testing.T) {
 		}
 	}
 	w.eventually("the processes are gone", func() bool { return len(w.service.ConnectedPIDs()) == 0 })
-	if got, err := w.poll(alert.Query{Open: true}); err != nil || len(got) != 1 {
-		t.Errorf("%d alerts, %v", len(got), err)
-	}
+	w.wantOpenAlerts(1)
 	if _, err := w.client.SetState(t.Context(), []alert.ID{id}, 255, ""); err != nil {
 		t.Error(err)
 	}
@@ -90,9 +80,7 @@ func TestABridgeKilledWhileItIsIdle(t *testing.T) {
 func TestACallThatNeverReturns(t *testing.T) {
 	w := newWorld(t, options{hurry: 3 * time.Second})
 	id := w.raise(scomtest.Alert{Name: "x"})
-	if _, err := w.poll(alert.Query{Open: true}); err != nil {
-		t.Fatal(err)
-	}
+	w.wantOpenAlerts(1)
 	w.eventually("two processes are connected", func() bool { return len(w.service.ConnectedPIDs()) == 2 })
 	before := w.service.ConnectedPIDs()
 	w.service.SetFaults(sdktest.Faults{Request: "alerts", Count: 1, Hang: true})
@@ -108,9 +96,7 @@ func TestACallThatNeverReturns(t *testing.T) {
 	if err := <-done; err != nil { // it is repeated in a new session
 		t.Errorf("the hanging poll: %v", err)
 	}
-	if got, err := w.poll(alert.Query{Open: true}); err != nil || len(got) != 1 {
-		t.Errorf("afterwards: %d alerts, %v\n%s", len(got), err, w.log)
-	}
+	w.wantOpenAlerts(1)
 	w.service.SetFaults(sdktest.Faults{}) // lets go of the connection that hung
 	w.eventually("one process is replaced", func() bool {
 		now := w.service.ConnectedPIDs()
@@ -132,9 +118,7 @@ func TestCrashesOfClosesDoNotStopPolls(t *testing.T) {
 		t.Errorf("a close that was not tried: %+v", f)
 	}
 	w.client = w.newClient(password, nil)
-	if got, err := w.poll(alert.Query{Open: true}); err != nil || len(got) != 1 {
-		t.Errorf("%d alerts, %v", len(got), err)
-	}
+	w.wantOpenAlerts(1)
 	if n := w.service.RequestCount("connect"); n != 6 {
 		t.Errorf("SCOM saw %d log-ons, want one for polls and five for closes", n)
 	}
@@ -144,9 +128,7 @@ func TestCrashesOfClosesDoNotStopPolls(t *testing.T) {
 func TestTheManagementServerRestarts(t *testing.T) {
 	w := newWorld(t, options{})
 	w.raise(scomtest.Alert{Name: "x"})
-	if _, err := w.poll(alert.Query{Open: true}); err != nil {
-		t.Fatal(err)
-	}
+	w.wantOpenAlerts(1)
 	w.service.Stop()
 	if _, err := w.poll(alert.Query{Open: true}); err == nil || !strings.Contains(err.Error(), "Data Access") {
 		t.Errorf("without the service: %v", err)
@@ -162,18 +144,14 @@ func TestTheManagementServerRestarts(t *testing.T) {
 		got, err := w.poll(alert.Query{Open: true})
 		return err == nil && len(got) == 1
 	})
-	if n := w.group.BadLogons(`CONTOSO\svc`); n != 0 {
-		t.Errorf("%d bad log-ons", n)
-	}
+	w.wantBadLogOns(0)
 }
 
 // The password is changed while the connection is down: one bad log-on, and not one for each process,
 // poll and client.
 func TestAChangedPasswordLocksNoAccount(t *testing.T) {
 	w := newWorld(t, options{})
-	if _, err := w.poll(alert.Query{Open: true}); err != nil {
-		t.Fatal(err)
-	}
+	w.wantOpenAlerts(0)
 	other := w.newSession()
 	w.group.SetPassword(`CONTOSO\svc`, "new")
 	w.service.Disconnect()
@@ -185,9 +163,7 @@ func TestAChangedPasswordLocksNoAccount(t *testing.T) {
 			t.Errorf("a log-on with the old password: %d %s", status, body)
 		}
 	}
-	if n := w.group.BadLogons(`CONTOSO\svc`); n != 1 {
-		t.Errorf("%d bad log-ons, want 1\n%s", n, w.log)
-	}
+	w.wantBadLogOns(1)
 	if status, body := other.authenticate(`(Network):CONTOSO\svc:new`); status != 200 {
 		t.Errorf("the new password: %d %s", status, body)
 	}
@@ -202,9 +178,7 @@ func TestAWrongPasswordIsTriedOnce(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 	}
-	if n := w.group.BadLogons(`CONTOSO\svc`); n != 1 {
-		t.Errorf("%d bad log-ons, want 1\n%s", n, w.log)
-	}
+	w.wantBadLogOns(1)
 	// The stand-in's SDK prints all passwords to standard output.
 	if log := w.log.String(); strings.Contains(log, "secret-and-wrong") || strings.Contains(log, password) {
 		t.Errorf("a password is in the log:\n%s", log)

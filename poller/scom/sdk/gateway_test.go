@@ -174,9 +174,7 @@ func TestASlowLogOnIsWaitedFor(t *testing.T) {
 	id := w.raise(scomtest.Alert{Name: "x"})
 	w.service.SetFaults(sdktest.Faults{Request: "connect", Count: 1, Delay: scom.Defaults().FirstByteTimeout + time.Second})
 	w.service.QueueFaults(sdktest.Faults{Request: "connect", Count: 1, Delay: time.Hour})
-	if got, err := w.poll(alert.Query{Open: true}); err != nil || len(got) != 1 {
-		t.Fatalf("%d alerts, %v", len(got), err)
-	}
+	w.wantOpenAlerts(1)
 	_, err := w.client.SetState(t.Context(), []alert.ID{id}, 255, "")
 	if f, ok := alert.FaultOf(err); !ok || f.InDoubt || f.RetryAfter != time.Second || !strings.Contains(err.Error(), "still logging on") {
 		t.Errorf("a close before its process has logged on: %v", err)

@@ -15,8 +15,13 @@ type session struct {
 
 func (w *world) newSession() *session {
 	w.t.Helper()
+	return w.newSessionAs("svc")
+}
+
+func (w *world) newSessionAs(user string) *session {
+	w.t.Helper()
 	s := &session{w: w}
-	status, body := s.authenticate(`(Network):CONTOSO\svc:` + password)
+	status, body := s.authenticate(`(Network):CONTOSO\` + user + ":" + password)
 	if status != http.StatusOK {
 		w.t.Fatalf("log-on: %d %s", status, body)
 	}

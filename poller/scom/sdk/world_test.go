@@ -87,3 +87,17 @@ func (w *world) poll(q alert.Query) (map[string]alert.Alert, error) {
 	})
 	return rows, err
 }
+
+func (w *world) wantOpenAlerts(want int) {
+	w.t.Helper()
+	if got, err := w.poll(alert.Query{Open: true}); err != nil || len(got) != want {
+		w.t.Fatalf("got %d open alerts and %v, want %d\n%s", len(got), err, want, w.log)
+	}
+}
+
+func (w *world) wantBadLogOns(want int) {
+	w.t.Helper()
+	if got := w.group.BadLogons(`CONTOSO\svc`); got != want {
+		w.t.Errorf("got %d bad log-ons, want %d\n%s", got, want, w.log)
+	}
+}
