@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"fmt"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -9,137 +10,57 @@ import (
 	"time"
 
 	"scomconnector/cluster"
-	"scomconnector/publisher"
 	"scomconnector/publisher/types"
 )
 
-// rows flattens a table to "key: range".
-func rows(prefix string, table []key) []string {
-	var all []string
-	for _, k := range table {
-		if len(k.sub) == 0 {
-			all = append(all, prefix+k.name+": "+k.accepted)
-			continue
-		}
-		mark := "."
-		if k.list {
-			mark = "[]."
-		}
-		all = append(all, rows(prefix+k.name+mark, k.sub)...)
-	}
-	return all
-}
-
 const (
-	aName    = "1 to 64 of the characters A-Z a-z 0-9 . _ -"
-	anAddr   = "HOST:PORT, such as scomc1.contoso.com:8086"
-	aLink    = "an address that begins with http:// or https://"
-	aPath    = "a path; a relative one starts at node.json's folder"
-	aSecret  = "env:NAME, file:PATH, sealed:..., plain:TEXT"
-	boolean  = "true, false"
-	aDay     = " to 86400 seconds, that is 24h"
-	anyPort  = `"", or 1 to 65535`
-	upTo     = "text of at most "
-	theRoles = "Primary, Secondary, Witness"
+	aName   = "1 to 64 of the characters A-Z a-z 0-9 . _ -"
+	anAddr  = "HOST:PORT, such as scomc1.contoso.com:8086"
+	aLink   = "an address that begins with http:// or https://"
+	aPath   = "a path; a relative one starts at node.json's folder"
+	aSecret = "env:NAME, file:PATH, sealed:..., plain:TEXT"
+	boolean = "true, false"
+	anyPort = `"", or 1 to 65535`
+	upTo    = "text of at most "
 )
 
-func TestEveryKeyOfNodeJsonHasItsRange(t *testing.T) {
-	want := []string{
-		"NodeID: " + aName, "Role: " + theRoles, "ListenAddress: " + strings.Replace(anAddr, "scomc1.contoso.com:8086", "0.0.0.0:8085", 1), "AdvertiseUrl: " + aLink, "ClusterAddress: " + anAddr,
-		"DataDir: " + aPath, "Coordination: raft, etcd",
-		"Members[].NodeID: " + aName, "Members[].Role: " + theRoles, "Members[].ClusterAddress: " + anAddr, "Members[].Url: " + aLink,
-		"Timing: lan, fast, relaxed", "PairTakeover: availability, claim, operator", "TakeoverAfter: 5 to 3600 seconds", "ClaimDir: " + aPath,
-		"Etcd.Endpoints: a list of at most 9 web addresses", "Etcd.Prefix: " + upTo + "200 bytes", "Etcd.TTLSeconds: 3 to 60 seconds",
-		"Etcd.CaFile: " + aPath, "Etcd.CertFile: " + aPath, "Etcd.KeyFile: " + aPath, "Etcd.User: " + upTo + "256 bytes", "Etcd.Password: " + aSecret,
-		"Tls.CertFile: " + aPath, "Tls.KeyFile: " + aPath, "Tls.CaFile: " + aPath, "Tls.RequireClientCert: " + boolean,
-		"ClusterTls.CertFile: " + aPath, "ClusterTls.KeyFile: " + aPath, "ClusterTls.CaFile: " + aPath,
-		"Auth.OperatorTokenFile: " + aPath, "Auth.CallbackTokenFile: " + aPath, "Auth.ReadTokenFile: " + aPath,
-		"Auth.MuteTokenFile: " + aPath,
-		"Auth.NoTokenFrom: a list of at most 100 IP addresses or networks",
-		"Log.Level: OFF, FATAL, ERROR, WARN, INFO, DEBUG, ALL", "Log.Format: text, json", "Log.File: " + aPath,
-		"RecordDays: 0 to 365", "RecordMB: 16 to 100000", "Log.MaxSizeMB: 1 to 1000", "Log.MaxBackups: 1 to 100", "Log.EventLog: " + boolean,
-		"Sdk.Folder: " + aPath, "Sdk.Bridge: a program, or a command with its arguments; a path with spaces in double quotes",
+// TestTheManualsTablesOfKeysAreCurrent holds the range of every other key.
+func TestRangesThatTheManualOmits(t *testing.T) {
+	keys := programKeys(t)
+	for limit, paths := range map[int][]string{
+		64:  {"ScomServers[].Guid", "ScomServers[].LoginForm"},
+		100: {"Destinations[].ClientId", "Destinations[].RuleId"},
+		200: {
+			"ConnectorDisplayName", "ConnectorName", "Destinations[].EventStream", "Destinations[].Stream",
+			"Etcd.Prefix", "HAServiceName", "PollCriteriaDateFormat", "Version",
+		},
+		256: {
+			"Destinations[].TenantId", "Destinations[].Username", "Etcd.User", "ManagementGroup",
+			"MoogServers[].ProxyUsername", "MoogServers[].Username", "MuteWindows[].Comment", "MuteWindows[].Host",
+			"ScomServers[].Domain", "ScomServers[].UserId",
+		},
+		300: {
+			"MoogServers[].MoogIp", "MoogServers[].MoogProxyIP", "ScomServers[].ScomAddressHost",
+			"ScomServers[].ServicePrincipalName",
+		},
+		768: {"MuteWindows[].Alert"},
+		1000: {
+			"ConnectorDescription", "MoogServers[].MoogAddressDisplay", "MoogServers[].Url", "SCOMConnectorRestUrl",
+			"SiblingConnectorUrl",
+		},
+		1024: {"Destinations[].Audience", "Destinations[].Resource", "Destinations[].Scope", "MuteWindows[].Object"},
+	} {
+		for _, path := range paths {
+			if got, want := keys[path].accepted, fmt.Sprintf("%s%d bytes", upTo, limit); got != want {
+				t.Errorf("%s accepts %q, want %q", path, got, want)
+			}
+		}
 	}
-	compareRows(t, rows("", new(Node).table()), want)
-}
-
-func TestEveryKeyOfTheClusterFileHasItsRange(t *testing.T) {
-	want := []string{
-		"ScomServers[].Api: rest, sdk", "ScomServers[].ScomAddressHost: " + upTo + "300 bytes", "ScomServers[].Domain: " + upTo + "256 bytes", "ScomServers[].UserId: " + upTo + "256 bytes",
-		"ScomServers[].Password: " + aSecret, "ScomServers[].Guid: " + upTo + "64 bytes", "ScomServers[].Priority: 0 for last, or 1 to 1000",
-		"ScomServers[].Url: " + aLink, "ScomServers[].Auth: network, windows, kerberos", "ScomServers[].KeytabFile: " + aPath,
-		"ScomServers[].Krb5ConfFile: " + aPath, "ScomServers[].ServicePrincipalName: " + upTo + "300 bytes", "ScomServers[].LoginForm: " + upTo + "64 bytes",
-		"ScomServers[].CaFile: " + aPath, "ScomServers[].InsecureSkipVerify: " + boolean,
-		"ScomServers[].ProxyUrl: http://HOST:PORT, or for one with a password a reference to the whole address: " + aSecret,
-		"MoogServers[].MoogUrl: " + aLink, "MoogServers[].MoogIp: " + upTo + "300 bytes", "MoogServers[].MoogPort: " + anyPort,
-		"MoogServers[].MoogAddressDisplay: " + upTo + "1000 bytes", "MoogServers[].MoogPublicKey: " + aPath, "MoogServers[].IsSslEnabled: " + boolean,
-		"MoogServers[].IsProxyRequired: " + boolean, "MoogServers[].ProxyUsername: " + upTo + "256 bytes", "MoogServers[].ProxyPassword: " + aSecret,
-		"MoogServers[].MoogProxyIP: " + upTo + "300 bytes", "MoogServers[].MoogProxyPort: " + anyPort, "MoogServers[].Url: " + upTo + "1000 bytes",
-		"MoogServers[].IsConnected: " + boolean, "MoogServers[].Destination: " + aName, "MoogServers[].PreviousName: " + aName,
-		"MoogServers[].Username: " + upTo + "256 bytes", "MoogServers[].Password: " + aSecret, "MoogServers[].ClientCertFile: " + aPath,
-		"MoogServers[].ClientKeyFile: " + aPath,
-		"Destinations[].Name: " + aName, "Destinations[].Type: " + strings.Join(TypeNames(), ", "),
-		"Destinations[].PreviousName: " + aName,
-		"Destinations[].Filter: " + upTo + "4096 bytes", `Destinations[].Mapping: an object of at most 64 texts, such as {"class": "category"}`,
-		"Destinations[].EventFilter: " + upTo + "4096 bytes", `Destinations[].EventMapping: an object of at most 64 texts, such as {"class": "category"}`,
-		"EventStart: a time such as 2026-01-02T03:04:05Z", "EventFilter: " + upTo + "4096 bytes", `EventMapping: an object of at most 64 texts, such as {"class": "category"}`,
-		`Destinations[].Groups: a list of at most 20 texts: ["...", "..."]`,
-		`Destinations[].Unless: a list of at most 56 texts: ["...", "..."]`,
-		`Destinations[].Computers: a list of at most 1000 texts: ["...", "..."]`, "Destinations[].Streams: a list of alerts, events",
-		"Destinations[].SendOwnChanges: true, false", "Destinations[].Changes: all, state, open-close", "Destinations[].FirstStart: open, now",
-		"Destinations[].SendRepeatCounts: true, false", "Destinations[].MaxRequestsPerMinute: 0 to 60000",
-		"Destinations[].SummariseAfter: 0 to 100", "Destinations[].HoldSeconds: 0 to 900 seconds",
-		"Destinations[].Url: " + aLink, `Destinations[].Headers: an object such as {"X-Key": "file:hook-key"}, each value ` + aSecret,
-		"Destinations[].Alarms: true, false", "Destinations[].RemindMinutes: 0 to 1440 minutes, that is 24h",
-		"Destinations[].UrlSecret: " + aSecret, "Destinations[].RoutingKey: " + aSecret,
-		"Destinations[].SyncBack: a list of close, acknowledge, ticket", "Destinations[].ApiUrl: " + aLink,
-		`Destinations[].BodySecrets: an object such as {"X-Key": "file:hook-key"}, each value ` + aSecret,
-		"Destinations[].Accept: a list of HTTP statuses from 200 to 599", "Destinations[].Body: list, object, wrapped", "Destinations[].WrapName: " + aName,
-		"Destinations[].CloseUrl: none, or an address in which {FIELD} stands for a field of Mapping", "Destinations[].Pages: true, false",
-		"Destinations[].Username: " + upTo + "256 bytes", "Destinations[].Password: " + aSecret, "Destinations[].CaFile: " + aPath,
-		"Destinations[].ClientCertFile: " + aPath,
-		"Destinations[].ProxyUrl: http://HOST:PORT, or for one with a password a reference to the whole address: " + aSecret,
-		"Destinations[].ApiKey: " + aSecret, "Destinations[].RuleId: " + upTo + "100 bytes", "Destinations[].Stream: " + upTo + "200 bytes",
-		"Destinations[].EventStream: " + upTo + "200 bytes", "Destinations[].TenantId: " + upTo + "256 bytes", "Destinations[].ClientId: " + upTo + "100 bytes",
-		"Destinations[].ClientSecret: " + aSecret, "Destinations[].ManagedIdentity: " + boolean, "Destinations[].Authority: " + aLink,
-		"Destinations[].TokenUrl: " + aLink, "Destinations[].Scope: text of at most 1024 bytes",
-		"Destinations[].Audience: text of at most 1024 bytes", "Destinations[].Resource: text of at most 1024 bytes",
-		`MuteWindows[].Days: days such as "Mon-Fri" or "Sat,Sun"`, `MuteWindows[].Hours: hours such as "08:00-18:00" or "22:00-06:00"`,
-		"MuteWindows[].TimeZone: a zone such as Europe/Berlin, America/New_York or UTC", "MuteWindows[].Host: " + upTo + "256 bytes",
-		`MuteWindows[].Hosts: a list of at most 1000 texts: ["...", "..."]`,
-		"MuteWindows[].Object: " + upTo + "1024 bytes", "MuteWindows[].AtEnd: all, monitors",
-		"MuteWindows[].Alert: " + upTo + "768 bytes", "MuteWindows[].Destination: " + aName, "MuteWindows[].All: " + boolean,
-		"MuteWindows[].Alarms: " + boolean, "MuteWindows[].Comment: " + upTo + "256 bytes",
-		"IsActiveAlertPolling: " + boolean, "AlertPollCycleTime: 1 to 3600 seconds", "MinPollCycleTime: 0.5 to 3600 seconds",
-		"IsActiveEventPolling: " + boolean, "EventPollCycleTime: 1 to 3600 seconds", "LowerTimeoutBound: 0.1" + aDay, "UpperTimeoutBound: 0.1" + aDay,
-		"AmountOfTimeouts: -1 for no limit, or 1 to 1000000", "OutageAlertAfter: 10" + aDay, "MaxPollRetryAttempt: 1 to 100",
-		"WinAuthOverride: " + boolean, "AuthTokenRequired: " + boolean, "AuthTokenCode: " + aSecret, "MaxPayloadSizeInMB: 0.01 to 100",
-		"PollCriteriaDateFormat: " + upTo + "200 bytes", "CriteriaDateForm: iso, space", "SdkLanguage: three letters, such as ENU, DEU or FRA",
-		"ConnectorName: " + upTo + "200 bytes",
-		"ConnectorDescription: " + upTo + "1000 bytes", "ConnectorDisplayName: " + upTo + "200 bytes", "HAServiceName: " + upTo + "200 bytes",
-		"Version: " + upTo + "200 bytes", "IsPrimary: " + boolean, "SCOMConnectorRestUrl: " + upTo + "1000 bytes", "SiblingConnectorUrl: " + upTo + "1000 bytes",
-		"WebConsoleUrl: " + aLink,
-		"ConnectorUrl: " + aLink, "ManagementGroup: " + upTo + "256 bytes", "OverlapSeconds: 1 to 3600 seconds", "SettleSeconds: 0 to 3600 seconds",
-		"FirstStart: open, now", "InitialLookback: 0 to 604800 seconds, that is 168h", "MaxBatchEvents: 1 to 10000",
-		"ReconcileMinutes: 0 to 1440 minutes, that is 24h", "Filter: " + upTo + "4096 bytes", "GlobalFilter: " + upTo + "4096 bytes",
-		`Mapping: an object of at most 64 texts, such as {"class": "category"}`,
-		"SeverityMap: an object of numbers from 0 to 5 for Closed, Error+High, Error+Low, Error+Normal, Information, Resolved, Unknown, Warning",
-		"CallbackActions: an object of numbers from 0 to 255", "SendRepeatCounts: " + boolean, "SendOwnChanges: " + boolean,
-		"CloseUnhealthyMonitor: report, reset", "CloseWaitSeconds: 0 to 30 seconds", "CloseUnknownIds: accept, refuse",
-		"OutboxMaxEntries: 1 to 1000000", "OutboxMaxMB: 1 to 1024", "HeartbeatSeconds: 0 for off, or 10 to 3600 seconds",
-		"Failback: auto, manual", "FailbackDelay: 0" + aDay,
+	for _, path := range []string{"IsPrimary", "MoogServers[].IsConnected"} {
+		if got := keys[path].accepted; got != boolean {
+			t.Errorf("%s accepts %q, want %q", path, got, boolean)
+		}
 	}
-	// The keys above are released. A further key of a type needs only the manual.
-	got := slices.DeleteFunc(rows("", new(Cluster).table()), func(row string) bool {
-		return isKeyOfAType(row) && !slices.Contains(want, row)
-	})
-	compareRows(t, got, want)
-}
-
-// isKeyOfAType reports whether a type of destination declares the key of a row.
-func isKeyOfAType(row string) bool {
-	name, _, _ := strings.Cut(strings.TrimPrefix(row, "Destinations[]."), ":")
-	return slices.ContainsFunc(types.All, func(typ *publisher.Type) bool { return declared(typ, name).Name != "" })
 }
 
 // An entry is parsed before its Type is known.
@@ -150,20 +71,6 @@ func TestTypesThatShareAKeyAcceptTheSameValues(t *testing.T) {
 			if first, _ := findKey(all, own.name); !reflect.DeepEqual(first.schema(), own.schema()) {
 				t.Errorf("the key %s of %s differs from that of an earlier type", own.name, typ.Name)
 			}
-		}
-	}
-}
-
-func compareRows(t *testing.T, got, want []string) {
-	t.Helper()
-	for _, g := range got {
-		if !slices.Contains(want, g) {
-			t.Errorf("the table has %q, which was not agreed on", g)
-		}
-	}
-	for _, w := range want {
-		if !slices.Contains(got, w) {
-			t.Errorf("the table lacks %q", w)
 		}
 	}
 }
