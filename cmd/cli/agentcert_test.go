@@ -27,14 +27,10 @@ func agentRequests(t *testing.T, names ...string) (ca, share string) {
 		t.Fatalf("%d: %s%s", code, out, errs)
 	}
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for _, name := range names {
 		request, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{Subject: pkix.Name{CommonName: name}}, key)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		write(t, filepath.Join(share, name+".req"), string(pem.EncodeToMemory(&pem.Block{Type: "NEW CERTIFICATE REQUEST", Bytes: request})))
 	}
 	return ca, share
@@ -42,9 +38,7 @@ func agentRequests(t *testing.T, names ...string) (ca, share string) {
 
 func write(t *testing.T, path, text string) {
 	t.Helper()
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(path, []byte(text), 0o600))
 }
 
 func exists(path string) bool {
@@ -100,9 +94,7 @@ func TestSigningAgainRenewsTheInstaller(t *testing.T) {
 	installer := filepath.Join(share, "a.example.com-install.cmd")
 	typed("y\n", "agentcert", "sign", "--ca", ca, "--in", share)
 	want, err := os.ReadFile(installer)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	write(t, installer, strings.ReplaceAll(string(want), "if %errorlevel% equ 0", "if not errorlevel 1")+"rem older")
 	out, errs, code := typed("", "agentcert", "sign", "--ca", ca, "--in", share)
 	if got, err := os.ReadFile(installer); err != nil || code != exitOK || !bytes.Equal(got, want) || !strings.Contains(out, installer) {
@@ -115,9 +107,7 @@ func TestARequestThatIsLeftFailsTheRun(t *testing.T) {
 	ca, made := agentRequests(t, "a.example.com", "b.example.com")
 	request := func(name string) string {
 		text, err := os.ReadFile(filepath.Join(made, name+".req"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		return string(text)
 	}
 	good, other := request("a.example.com"), request("b.example.com")
@@ -141,9 +131,7 @@ func TestARequestThatIsLeftFailsTheRun(t *testing.T) {
 		write(t, filepath.Join(share, "a.example.com.inf"), "")
 		write(t, filepath.Join(share, c.file), c.text)
 		nobody, err := os.Open(os.DevNull)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		defer nobody.Close()
 		var out, errs bytes.Buffer
 		args := []string{"agentcert", "sign", "--ca", ca, "--in", share, "--names", names}

@@ -113,9 +113,7 @@ func TestUndoRestoresEmptyListsFromAFileInAnyEncoding(t *testing.T) {
 		if err == nil {
 			text, err = encoding.NewEncoder().Bytes(text)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		write(t, file, string(text))
 		if out, _ := g.run(exitOK, "undo", file, "--apply", "--yes", "--settle", "1s"); !strings.Contains(out, "Changed the servers of 6 agents.") {
 			t.Errorf("%s: got %s", name, out)

@@ -65,9 +65,7 @@ func replay(t *testing.T, path string) {
 		t.Skip("needs a system whose messages are those of the transcripts")
 	}
 	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	s := newMachine(t)
 	switch filepath.Base(path) {
 	case "doctor.txt":
@@ -88,9 +86,7 @@ func replay(t *testing.T, path string) {
 	}
 	text := strings.TrimPrefix(got.String(), "\n")
 	if *update {
-		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(path, []byte(text), 0o644))
 		return
 	}
 	if text != string(want) {
@@ -102,9 +98,7 @@ func replay(t *testing.T, path string) {
 func folderInTmp(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("/tmp", "transcript")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	return dir
 }
@@ -121,14 +115,10 @@ type machine struct {
 func newMachine(t *testing.T) *machine {
 	t.Helper()
 	busy, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(func() { busy.Close() })
 	dir, err := filepath.EvalSymlinks(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	s := &machine{t: t, dir: dir, taken: busy.Addr().String(), free: freeport.Reserve(t), free2: freeport.Reserve(t)}
 	s.node = scenes(t, "http://"+s.free)
 	return s
@@ -157,19 +147,13 @@ func (s *machine) unpack(head string) {
 func (s *machine) put(name, text string) {
 	s.t.Helper()
 	path := filepath.Join(s.dir, name)
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		s.t.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte(s.fill(text)), 0o600); err != nil {
-		s.t.Fatal(err)
-	}
+	must(s.t, os.MkdirAll(filepath.Dir(path), 0o700))
+	must(s.t, os.WriteFile(path, []byte(s.fill(text)), 0o600))
 }
 
 func (s *machine) fill(text string) string {
 	original, err := filepath.Abs("../setup/testdata/original.json")
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	must(s.t, err)
 	for _, m := range s.more {
 		text = strings.ReplaceAll(text, m.name, m.address)
 	}
@@ -191,9 +175,7 @@ func (s *machine) run(line string) string {
 	cmd.Dir, cmd.Env = s.dir, s.env()
 	if n := len(cmd.Args); n > 2 && cmd.Args[n-2] == "<" {
 		text, err := os.ReadFile(filepath.Join(s.dir, cmd.Args[n-1]))
-		if err != nil {
-			s.t.Fatal(err)
-		}
+		must(s.t, err)
 		cmd.Stdin, cmd.Args = bytes.NewReader(text), cmd.Args[:n-2]
 	}
 	var out, errs bytes.Buffer
@@ -280,9 +262,7 @@ func TestTheDataFolderBelongsToOneProcess(t *testing.T) {
 	}
 	first := exec.Command(os.Args[0], "run", "--node", "node1.json")
 	first.Dir, first.Env = s.dir, s.env()
-	if err := first.Start(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, first.Start())
 	ended := make(chan error, 1)
 	go func() { ended <- first.Wait() }()
 	t.Cleanup(func() { first.Process.Kill() })
@@ -300,9 +280,7 @@ func TestTheDataFolderBelongsToOneProcess(t *testing.T) {
 		}
 		t.Skip("needs SIGTERM to end the first process with; the second one was looked at")
 	}
-	if err := first.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
+	must(t, first.Process.Signal(syscall.SIGTERM))
 	select {
 	case err := <-ended:
 		if err != nil {
@@ -333,5 +311,13 @@ func (s *machine) awaitAlive(ended <-chan error) {
 		case <-limit:
 			s.t.Fatal("the node does not answer")
 		}
+	}
+}
+
+// must ends the test if a step that it depends on has failed.
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

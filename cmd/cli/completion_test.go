@@ -94,9 +94,7 @@ const bashCompletion = "/usr/share/bash-completion/bash_completion"
 func TestShellsComplete(t *testing.T) {
 	dir := t.TempDir()
 	program := "#!/bin/sh\nSCOMCONNECTOR_TEST_AS_PROGRAM=1 exec \"$SCOMCONNECTOR_TEST_BINARY\" \"$@\"\n"
-	if err := os.WriteFile(filepath.Join(dir, "scomconnector"), []byte(program), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(filepath.Join(dir, "scomconnector"), []byte(program), 0o755))
 	t.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))
 	t.Setenv("HOME", dir)
 	t.Setenv("SCOMCONNECTOR_TEST_BINARY", filepath.ToSlash(os.Args[0])) // in the script's text, a space or backslash would be syntax

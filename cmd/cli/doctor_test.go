@@ -24,28 +24,20 @@ var measured = regexp.MustCompile(`\b(\d+h)?(\d+m)?\d+(\.\d+)?(µs|ms|s)\b|[\d,]
 func clinic(t *testing.T) []simulator {
 	t.Helper()
 	ca, err := publishertest.NewCA("Contoso CA")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	issue := func(leaf publishertest.LeafOptions) *tls.Config {
 		cert, err := ca.Issue(leaf)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		return &tls.Config{Certificates: []tls.Certificate{cert.TLS}}
 	}
 	good := publishertest.LeafOptions{NotAfter: time.Now().Add(400 * 24 * time.Hour)}
 	past := publishertest.LeafOptions{NotBefore: time.Now().Add(-48 * time.Hour), NotAfter: time.Now().Add(-24 * time.Hour)}
 	file := filepath.Join(t.TempDir(), "ca.crt")
-	if err := os.WriteFile(file, ca.PEM(), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(file, ca.PEM(), 0o600))
 	all := []simulator{{"{ca}", file}}
 	console := func(name string, opt scomtest.Options, f scomtest.Faults, leaf publishertest.LeafOptions) {
 		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		c := scomtest.New(opt).Console(scomtest.ConsoleOptions{})
 		c.SetFaults(f)
 		c.Serve(tls.NewListener(ln, issue(leaf)))
@@ -59,9 +51,7 @@ func clinic(t *testing.T) []simulator {
 	console("{scom-other}", scomtest.Options{Name: "FABRIKAM-MG"}, scomtest.Faults{}, good)
 	lam := func(name string, f publishertest.Faults) {
 		l, err := publishertest.Listen("127.0.0.1:0", publishertest.Options{TLS: issue(good), Token: "right"})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		l.SetFaults(f)
 		t.Cleanup(l.Close)
 		host, _, _ := strings.Cut(strings.TrimPrefix(l.URL(), "https://"), "/")

@@ -80,9 +80,7 @@ func scenes(t *testing.T, gone string) string {
 func quiet(t *testing.T) *logging.Log {
 	t.Helper()
 	j, err := logging.Open(logging.Config{}, io.Discard)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return j
 }
 

@@ -37,9 +37,7 @@ func TestHostsComeFromFlagsAndFromFilesAsPowerShellSavesThem(t *testing.T) {
 	}
 	dir := t.TempDir()
 	for name, text := range map[string][]byte{"servers.csv": utf16File, "empty.txt": nil} {
-		if err := os.WriteFile(filepath.Join(dir, name), text, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(filepath.Join(dir, name), text, 0o600))
 	}
 
 	flag := hostsFlag{"web01", "@" + filepath.Join(dir, "servers.csv"), "db01, db02"}

@@ -27,13 +27,9 @@ func TestANodeOfAPrivateAuthorityIsAskedFromElsewhere(t *testing.T) {
 		}
 	}
 	pair, err := tls.LoadX509KeyPair(at("n1", "cluster.crt"), at("n1", "cluster.key"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	authority, err := os.ReadFile(at("ca", "cluster-ca.crt"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(authority)
 	srv := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

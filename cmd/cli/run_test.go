@@ -47,9 +47,7 @@ func TestANodeSharesItsFileAsUTF8(t *testing.T) {
 	node := `{"NodeID":"a","Role":"Primary","ListenAddress":"127.0.0.1:1","ClusterAddress":"127.0.0.1:2","DataDir":"d","Members":[{"NodeID":"a","Role":"Primary","ClusterAddress":"127.0.0.1:2"}]}`
 	f := settingsPaths{node: filepath.Join(dir, "node.json"), cluster: filepath.Join(dir, "SCOMConnectorConfig.json")}
 	for name, content := range map[string][]byte{f.node: []byte(node), f.cluster: saved} {
-		if err := os.WriteFile(name, content, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(name, content, 0o600))
 	}
 	opts, err := loadOptions(f, false)
 	if err != nil || string(opts.ClusterText) != text {

@@ -62,9 +62,7 @@ func TestAPassphraseIsTriedAsTypedAndThenWithoutInvisibleCharacters(t *testing.T
 	const generated, ofARelease = "k3vd-q7ma-x2hp-t5rw-c6ne", "\x16my long\u200b phrase "
 	for written, typed := range map[string]string{generated: "\ufeff\ufeff\"" + generated + "\u200b\" ", ofARelease: ofARelease} {
 		path := filepath.Join(t.TempDir(), "backup")
-		if err := new(joinfile.File).Write(path, written); err != nil {
-			t.Fatal(err)
-		}
+		must(t, new(joinfile.File).Write(path, written))
 		if _, err := readJoinFile(terminal{strings.NewReader(typed), io.Discard, io.Discard}, path, ""); err != nil {
 			t.Errorf("%q: %v", typed, err)
 		}

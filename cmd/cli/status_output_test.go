@@ -11,9 +11,7 @@ import (
 func printedStatus(t *testing.T, s v1.Status) string {
 	t.Helper()
 	var out strings.Builder
-	if err := printStatus(terminal{out: &out}, &s); err != nil {
-		t.Fatal(err)
-	}
+	must(t, printStatus(terminal{out: &out}, &s))
 	return out.String()
 }
 

@@ -34,15 +34,11 @@ func certFile(t *testing.T, days ...int) string {
 			NotBefore: time.Now().Add(-99 * 24 * time.Hour),
 			NotAfter:  time.Now().Add(time.Duration(d)*24*time.Hour + time.Hour),
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		text = append(text, c.CertPEM...)
 	}
 	path := filepath.Join(t.TempDir(), "cluster.crt")
-	if err := os.WriteFile(path, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(path, text, 0o600))
 	return path
 }
 
@@ -227,9 +223,7 @@ func TestOnlyAnExpiryThatEndsHTTPSDegradesTheStatus(t *testing.T) {
 func TestTheStatusWarnsOfAClientCertificateWhenCheckDoes(t *testing.T) {
 	for days, want := range map[int]int{29: 1, 31: 0} {
 		c, err := publishertest.SelfSigned(publishertest.LeafOptions{NotAfter: time.Now().AddDate(0, 0, days)})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		file := filepath.Join(t.TempDir(), "client.pem")
 		os.WriteFile(file, slices.Concat(c.CertPEM, c.KeyPEM), 0o600)
 		hook := fmt.Sprintf(`"Destinations": [{"Name": "h", "Type": "webhook", "Url": "https://h/x", "ClientCertFile": %q}],`, file)

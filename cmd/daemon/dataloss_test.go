@@ -29,12 +29,8 @@ func TestANodeThatCannotWriteItsMarkerWarnsUntilTheMarkerExists(t *testing.T) {
 	if d.markHasRun(); d.warning() == "" {
 		t.Error("there is no warning without the marker")
 	}
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(d.markerPath, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Mkdir(dir, 0o700))
+	must(t, os.WriteFile(d.markerPath, nil, 0o600))
 	if got := d.warning(); got != "" {
 		t.Errorf("got %q with the marker", got)
 	}

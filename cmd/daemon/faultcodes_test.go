@@ -21,14 +21,10 @@ import (
 func TestAMembersMissingKeyIsRecognisedByItsCode(t *testing.T) {
 	const key = "ScomServers[0].Password"
 	identity, err := sealing.GenerateX25519Identity()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	dir := t.TempDir()
 	sealed, err := settings.Seal("p", identity.Recipient())
-	if err := errors.Join(err, os.WriteFile(filepath.Join(dir, settings.SecretKeyFileName), []byte(identity.String()+"\n"), 0o600)); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errors.Join(err, os.WriteFile(filepath.Join(dir, settings.SecretKeyFileName), []byte(identity.String()+"\n"), 0o600)))
 	text := []byte(strings.Replace(settingsText(""), "plain:p", sealed, 1))
 	own := operator.CheckSettings(&settings.Node{Dir: t.TempDir()}, text, nil)
 	if len(own.Faults) != 1 || !slices.Equal(own.Codes, []string{"no key: " + key}) {

@@ -51,9 +51,7 @@ func TestFailedHandshakesAreCountedByCause(t *testing.T) {
 			n := nodeOf(newFakeCluster(t, 2, "primary", "primary").seeded(""), nil)
 			n.opts.Node.Tls = settings.Tls{CertFile: d.path("crt"), KeyFile: d.path("key"), CaFile: d.path("ca"), RequireClientCert: true}
 			server, err := n.newAPIServer()
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			defer server.Close()
 			network := pipenet.New()
 			ln, _ := network.Listen("node:8085")

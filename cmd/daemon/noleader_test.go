@@ -52,9 +52,7 @@ type dialer = func(ctx context.Context, network, addr string) (net.Conn, error)
 func listenAt(t *testing.T, wire *pipenet.Net, addr string) net.Listener {
 	t.Helper()
 	ln, err := wire.Listen(addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return ln
 }
 
@@ -200,9 +198,7 @@ func TestTheAlarmsThatRelease070LeftOpenAreCleared(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			dial, lam := serveLAM(t)
 			dir := t.TempDir()
-			if err := os.CopyFS(dir, os.DirFS("alarm/testdata/files/v0.7.0")); err != nil {
-				t.Fatal(err)
-			}
+			must(t, os.CopyFS(dir, os.DirFS("alarm/testdata/files/v0.7.0")))
 			for range 2 { // the second start repeats no clear
 				n := nodeOf(newFakeCluster(t, 3, "primary", "primary").seeded(""), dial)
 				n.opts.Node.DataDir = dir

@@ -123,9 +123,7 @@ func TestTheLeaderReportsItsVerdictWithoutTheTime(t *testing.T) {
 		n := nodeOf(newFakeCluster(t, 2, "primary", "primary").seeded(""), nil)
 		defer troubled(t, n, "the test refuses")()
 		body, err := n.serveRequest(t.Context(), "secondary", []byte(`{"ask":"report"}`))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		var r health.Report
 		err = json.Unmarshal(body, &r)
 		if err != nil || r.Level != v1.Stopped || r.Text != "the test refuses" || r.Remedy != alert.CauseNotStarted.Remedy() || len(r.SCOM) != 1 {

@@ -21,9 +21,7 @@ func TestOtherSettingsUnderTheSameNumberAreRead(t *testing.T) {
 	if _, err := winner.View().State.Snapshot().WriteTo(&b); err != nil {
 		t.Fatal(err)
 	}
-	if err := n.state.Restore(&b); err != nil {
-		t.Fatal(err)
-	}
+	must(t, n.state.Restore(&b))
 	theirs, err := n.settings.AtVersion(1)
 	if err != nil || theirs.ConnectorDescription != "theirs" {
 		t.Errorf("settings after joining the other epoch: %+v, %v", theirs, err)

@@ -28,9 +28,7 @@ func TestTheStopAlarmIsClearedThoughTheDiskCouldNotRecordIt(t *testing.T) {
 		f := newFakeCluster(t, 3, "primary", "primary").seeded("")
 		n := nodeOf(f, dial)
 		end := runStopAlarms(n, dir)
-		if err := os.CopyFS(unchanged, os.DirFS(dir)); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.CopyFS(unchanged, os.DirFS(dir)))
 		n.alarms.OnFatalError(t.Context(), errors.New("input/output error"))
 		end()
 		wantAlarms(t, lam, "at the end", 5)

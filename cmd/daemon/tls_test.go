@@ -43,22 +43,16 @@ func newIssuer(t *testing.T, name string) *issuer {
 func (i *issuer) make(tmpl, parent *x509.Certificate) (*x509.Certificate, *ecdsa.PrivateKey) {
 	i.t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		i.t.Fatal(err)
-	}
+	must(i.t, err)
 	tmpl.SerialNumber, tmpl.NotBefore, tmpl.NotAfter = big.NewInt(time.Now().UnixNano()), time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
 	signer := i.key
 	if parent == nil {
 		parent, signer = tmpl, key
 	}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, parent, key.Public(), signer)
-	if err != nil {
-		i.t.Fatal(err)
-	}
+	must(i.t, err)
 	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		i.t.Fatal(err)
-	}
+	must(i.t, err)
 	return cert, key
 }
 
@@ -70,18 +64,14 @@ func (i *issuer) leaf(name string) (cert, key []byte) {
 func (i *issuer) leafFor(name string, uses ...x509.ExtKeyUsage) (cert, key []byte) {
 	c, k := i.make(&x509.Certificate{Subject: pkix.Name{CommonName: name}, DNSNames: []string{name}, ExtKeyUsage: uses}, i.cert)
 	der, err := x509.MarshalPKCS8PrivateKey(k)
-	if err != nil {
-		i.t.Fatal(err)
-	}
+	must(i.t, err)
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
 }
 
 // client shows a new certificate, whatever authorities the server names.
 func (i *issuer) client(uses ...x509.ExtKeyUsage) *tls.Config {
 	pair, err := tls.X509KeyPair(i.leafFor("client", uses...))
-	if err != nil {
-		i.t.Fatal(err)
-	}
+	must(i.t, err)
 	return &tls.Config{GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }}
 }
 
@@ -104,12 +94,8 @@ func (d *tlsDesk) put(name string, text []byte) {
 	d.t.Helper()
 	path := d.path(name)
 	d.age = d.age.Add(time.Second)
-	if err := os.WriteFile(path, text, 0o600); err != nil {
-		d.t.Fatal(err)
-	}
-	if err := os.Chtimes(path, d.age, d.age); err != nil {
-		d.t.Fatal(err)
-	}
+	must(d.t, os.WriteFile(path, text, 0o600))
+	must(d.t, os.Chtimes(path, d.age, d.age))
 }
 
 // greet connects and returns the name the server shows; err is what the client meets.
@@ -152,9 +138,7 @@ func TestTheAPIsCertificatesAreRenewedWithoutARestart(t *testing.T) {
 	var err error
 	files := settings.Tls{CertFile: d.path("crt"), KeyFile: d.path("key"), CaFile: d.path("ca"), RequireClientCert: true}
 	d.cfg, err = serverTLS(files, hclog.New(&hclog.LoggerOptions{Output: &d.log}))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	with := func(i *issuer) *tls.Config { return i.client(x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth) }
 	shows := func(step, want string) {
 		t.Helper()
@@ -233,9 +217,7 @@ func TestCertificatesSavedAsUTF16AreUsed(t *testing.T) {
 	crt, key := ca.leaf("one")
 	for name, text := range map[string][]byte{"crt": crt, "key": key, "ca": ca.pem()} {
 		wide, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().Bytes(text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		d.put(name, wide)
 	}
 	if _, err := serverTLS(settings.Tls{CertFile: d.path("crt"), KeyFile: d.path("key"), CaFile: d.path("ca")}, hclog.NewNullLogger()); err != nil {

@@ -41,15 +41,11 @@ type certificateFile struct {
 func certificateFiles(t *testing.T) (files map[string]certificateFile, cert, key []byte) {
 	t.Helper()
 	private, err := rsa.GenerateKey(rand.Reader, 2048) // Azure takes no other kind
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{"primary"}, NotAfter: time.Now().AddDate(1, 0, 0)}
 	template.IPAddresses = []net.IP{net.IPv4(127, 0, 0, 1)} // the host of the pages, or check warns of that
 	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	block := func(kind string, der []byte) []byte { return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}) }
 	wide := func(order unicode.Endianness, text []byte) []byte {
 		saved, _ := unicode.UTF16(order, unicode.UseBOM).NewEncoder().Bytes(text)
@@ -94,9 +90,7 @@ func TestCheckAndANodeAgreeOnEveryCertificateFile(t *testing.T) {
 	files, cert, key := certificateFiles(t)
 	dir := t.TempDir()
 	write := func(name string, content []byte) {
-		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
 	}
 	writeCertificateSettings(t, write)
 	write("key", key)
@@ -162,18 +156,14 @@ func loadAsANode(t *testing.T, dir, key string) error {
 		all = append(all, errors.New(unread[0]))
 	}
 	consoles, err := c.ScomConfig()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	client, err := scom.New(consoles, hclog.NewNullLogger())
 	if note(nil, err); err == nil {
 		client.Close()
 	}
 	for _, d := range c.AllDestinations() {
 		cfg, err := c.PublisherConfig(d)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		note(publisher.TLSConfig(cfg))
 		if d.Name != "azure" || key != azurePair {
 			continue

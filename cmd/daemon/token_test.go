@@ -21,19 +21,13 @@ func TestATokenIsReadAgainWhenItsFileChanges(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "operator-token")
 	write := func(text string) {
 		t.Helper()
-		if err := os.WriteFile(path+".new", []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Rename(path+".new", path); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(path+".new", []byte(text), 0o600))
+		must(t, os.Rename(path+".new", path))
 	}
 	var log bytes.Buffer
 	write("first-one\n")
 	now, err := tokens.New(settings.Auth{OperatorTokenFile: path}, hclog.New(&hclog.LoggerOptions{Output: &log})).Open(tokens.OperatorKey)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	want := func(token string) {
 		t.Helper()
 		var all sync.WaitGroup
@@ -53,9 +47,7 @@ func TestATokenIsReadAgainWhenItsFileChanges(t *testing.T) {
 	want("")
 	write("\xff\xfe\r\x00\n\x00")
 	want("")
-	if err := os.Remove(path); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Remove(path))
 	want("")
 	write("\xef\xbb\xbfthird \r\n") // as Windows' editors write it
 	want("third")
@@ -90,9 +82,7 @@ func TestAStraySecondLineIsATokenOnlyIfItWasOneBefore(t *testing.T) {
 			os.WriteFile(path, []byte(c.atStart), 0o600)
 			files := tokens.New(settings.Auth{CallbackTokenFile: path}, hclog.NewNullLogger())
 			valid, err := files.Open(tokens.CallbackKey)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			os.WriteFile(path, []byte(both), 0o600)
 			warnings := strings.Join(files.Warnings("primary"), "\n")
 			if got := valid(); got != c.valid || !strings.Contains(warnings, c.warning) || strings.Contains(warnings, second) {

@@ -16,9 +16,7 @@ func TestOnlyASecondPagerIsAskedAboutAlarms(t *testing.T) {
 	} {
 		text := strings.Replace(goodCluster, `"ScomServers"`, `"Destinations": [`+c.entries+`], "ScomServers"`, 1)
 		entry, err := AddDestination([]byte(text), c.typ, "new")
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		if c.own != "" {
 			entry.Set(AlarmsKey, c.own)
 		}

@@ -29,9 +29,7 @@ func TestEachTypeAsksForWhatItNeedsAndKeepsTheComments(t *testing.T) {
 	for _, more := range []string{"// third", "\"Destinations\": [ // third\r\n],", `"Destinations": [{"Name": "default"}, /* third */]`} {
 		for _, typ := range TypeNames() {
 			n, err := AddDestination([]byte(strings.Replace(beforeAdding, "MORE", more, 1)), typ, "1")
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			var asked []string
 			for key, _ := n.NextMissingKey(); key != ""; key, _ = n.NextMissingKey() {
 				if asked = append(asked, key); n.IsSecret(key) {
@@ -67,9 +65,7 @@ func TestATestFindsAWrongSecretAndClaimsNoMoreThanItKnows(t *testing.T) {
 		{"apex-aiops", "ApiKey", key, publishertest.ApexPath, publishertest.NewApex(publishertest.Apex{Key: key}), false},
 	} {
 		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		c.server.Serve(ln)
 		t.Cleanup(c.server.Close)
 		for secret, right := range map[string]bool{c.secret: true, c.secret[:len(c.secret)-1] + "X": false} {

@@ -52,9 +52,7 @@ const withFourDestinations = `{
 
 func TestRemovingMoogsoftRemovesItsLAMsItsEntryAndItsWindows(t *testing.T) {
 	text, err := RemoveDestination([]byte(withFourDestinations), "default")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	c, faults := ParseCluster("", text, Options{})
 	if len(faults) > 0 || !json.Valid(text) {
 		t.Fatalf("faults %v, or no longer plain JSON:\n%s", faults, text)
@@ -68,9 +66,7 @@ func TestRemovingMoogsoftRemovesItsLAMsItsEntryAndItsWindows(t *testing.T) {
 func TestARemovalFromAMaskedTextKeepsTheOtherSecrets(t *testing.T) {
 	inUse := []byte(strings.Replace(withFourDestinations, `"Hook"`, `"other"`, 1))
 	masked, err := RemoveDestination(Masked(inUse), "hook")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	got := string(Unmasked(masked, inUse))
 	if strings.Contains(got, "first-secret") || !strings.Contains(got, "second-secret") || HasMaskedText([]byte(got)) {
 		t.Errorf("want all secrets but that of hook:\n%s", got)
@@ -117,9 +113,7 @@ func TestANewEntryHasOneKeyOnEachLineAndCanBeRemovedWithoutATrace(t *testing.T) 
 	for _, style := range []*strings.Replacer{strings.NewReplacer(), strings.NewReplacer("\t", "  ", "\n", "\r\n")} {
 		before := style.Replace(head + tail)
 		entry, err := AddDestination([]byte(before), TypeWebhook, "new")
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		entry.Set("Headers.X-One", "file:one")
 		entry.Set("Mapping", `{ "key":"event.signature" }`)
 		entry.Set("Accept", "200,409")

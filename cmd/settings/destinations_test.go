@@ -148,9 +148,7 @@ func TestAKeyInTheAddressIsNeverQuoted(t *testing.T) {
 
 func TestAWebhooksClientHasAllItsSecrets(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "hook-key"), []byte("k3y\r\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(filepath.Join(dir, "hook-key"), []byte("k3y\r\n"), 0o600))
 	c := mustParse(t, someDestinations(`{"Name": "hook", "Type": "webhook", "Url": "https://h/x",
 		"Headers": {"X-Key": "file:hook-key"}, "BodySecrets": {"app_key": "plain:k4y"},
 		"Accept": [202], "Body": "wrapped", "WrapName": "records",
@@ -173,9 +171,7 @@ func TestAWebhooksClientHasAllItsSecrets(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got  %+v (%v)\nwant %+v", got, err, want)
 	}
-	if err := os.Remove(filepath.Join(dir, "hook-key")); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Remove(filepath.Join(dir, "hook-key")))
 	if err := c.CheckReadable(); err == nil || !strings.Contains(err.Error(), "destination hook: its Headers.X-Key: read the secret") {
 		t.Errorf("without the file: %v", err)
 	}

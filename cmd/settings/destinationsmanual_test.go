@@ -37,9 +37,7 @@ func TestTheManualsDestinationsWork(t *testing.T) {
 		}
 		for _, d := range c.AllDestinations() {
 			n, err := normalise.Compile(normalise.Config{ManagementGroup: "MG", Mapping: d.Mapping, Shape: d.Shape()})
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			for _, state := range []uint8{alert.StateNew, alert.StateClosed} {
 				a := raised
 				a.ResolutionState = state

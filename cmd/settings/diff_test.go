@@ -77,9 +77,7 @@ func TestDiffSaysWhatFollows(t *testing.T) {
 				"to return to an earlier name, set ManagementGroup to it"},
 	} {
 		d, err := Diff(c.old, c.text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		if got := strings.Join(d.Notes, "|"); got != c.want {
 			t.Errorf("%s: got\n%s\nwant\n%s", c.name, got, c.want)
 		}

@@ -17,9 +17,7 @@ import (
 func asUTF16(t *testing.T, text string, order binary.ByteOrder) []byte {
 	t.Helper()
 	var out bytes.Buffer
-	if err := binary.Write(&out, order, append([]uint16{0xfeff}, utf16.Encode([]rune(text))...)); err != nil {
-		t.Fatal(err)
-	}
+	must(t, binary.Write(&out, order, append([]uint16{0xfeff}, utf16.Encode([]rune(text))...)))
 	return out.Bytes()
 }
 
@@ -95,9 +93,7 @@ func TestADomainGivenTwiceIsOne(t *testing.T) {
 // A LAM that takes a password in its own code page has always got it so.
 func TestALAMsPasswordMayBeAnyBytes(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "pw"), []byte("Gru\xdf\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(filepath.Join(dir, "pw"), []byte("Gru\xdf\n"), 0o600))
 	text := strings.Replace(goodCluster, `{"MoogUrl"`, `{"Username": "u", "Password": "file:pw", "MoogUrl"`, 1)
 	c := mustParse(t, text, Options{Dir: dir})
 	if got, err := c.MoogServers[0].Password.Resolve(); got != "Gru\xdf" || err != nil {
@@ -109,9 +105,7 @@ func TestALAMsPasswordMayBeAnyBytes(t *testing.T) {
 func TestEveryInputHasALimit(t *testing.T) {
 	dir := t.TempDir()
 	huge := filepath.Join(dir, "huge")
-	if err := os.WriteFile(huge, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(huge, nil, 0o600))
 	if err := os.Truncate(huge, 1<<40); err != nil { // takes no room
 		t.Fatal(err)
 	}

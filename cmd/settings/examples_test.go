@@ -46,9 +46,7 @@ func TestEveryExampleOfAnExpressionWorks(t *testing.T) {
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for _, file := range []string{"settings.md", "doc.go"} {
 		if !found[file] {
 			t.Errorf("no example was found in %s", file)

@@ -51,12 +51,8 @@ func TestTheStateOfANodesFile(t *testing.T) {
 	} {
 		n := &Node{NodeID: "primary", Dir: t.TempDir()}
 		if path := filepath.Join(n.Dir, ClusterFileName); c.file != "" {
-			if err := os.WriteFile(path, []byte(c.file), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			if err := os.Chtimes(path, time.Time{}, applied.Add(-c.age)); err != nil {
-				t.Fatal(err)
-			}
+			must(t, os.WriteFile(path, []byte(c.file), 0o600))
+			must(t, os.Chtimes(path, time.Time{}, applied.Add(-c.age)))
 		}
 		a := Active{Version: 9, Author: c.author, Text: []byte(text("nine")), FileDigests: c.loaded}
 		a.History = func() []state.ConfigVersion {

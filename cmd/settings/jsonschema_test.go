@@ -17,17 +17,11 @@ import (
 func validator(t *testing.T, schema []byte) func(text string) error {
 	t.Helper()
 	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(schema))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	c := jsonschema.NewCompiler()
-	if err := c.AddResource("schema.json", doc); err != nil {
-		t.Fatal(err)
-	}
+	must(t, c.AddResource("schema.json", doc))
 	compiled, err := c.Compile("schema.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return func(text string) error {
 		v, fault := ParseJSON("", []byte(text))
 		if fault != nil {
@@ -59,9 +53,7 @@ func TestEverySettingsFileFitsItsSchema(t *testing.T) {
 			}
 			return err
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 	}
 	if files < 25 {
 		t.Errorf("only %d files were found", files)

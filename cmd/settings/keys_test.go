@@ -139,9 +139,7 @@ func TestAFileWithNothingButTheNeedfulHasTheDefaults(t *testing.T) {
 func mustSecret(t *testing.T, s string) Secret {
 	t.Helper()
 	sec, err := ParseSecret(s, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return sec
 }
 
@@ -345,5 +343,13 @@ func TestNearestKeyForgivesTyping(t *testing.T) {
 		if got := nearestName(word, names); got != want {
 			t.Errorf("nearest to %s: got %s, want %s", ClipRedacted(word), got, want)
 		}
+	}
+}
+
+// must ends the test if a step that it depends on has failed.
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

@@ -49,9 +49,7 @@ func TestTheManualsRecipeSilencesAnAlertAtEveryDestination(t *testing.T) {
 	}
 	for _, d := range destinations {
 		n, err := normalise.Compile(normalise.Config{Filter: d.Filter, GlobalFilter: d.GlobalFilter})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		for name, want := range map[string]bool{"Power Shell Script failed to run": false, "Disk is full": true} {
 			if got := n.Wants(&alert.Alert{Name: name, Severity: alert.Error}); got != want {
 				t.Errorf("%s gets %q: got %v, want %v", d.Name, name, got, want)

@@ -28,9 +28,7 @@ const manualPath = "../../docs/settings.md"
 func readManual(t *testing.T, page string) string {
 	t.Helper()
 	text, err := os.ReadFile("../../docs/" + page + ".md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return strings.ReplaceAll(string(text), "\r\n", "\n")
 }
 
@@ -38,9 +36,7 @@ func TestTheManualsTablesOfKeysAreCurrent(t *testing.T) {
 	page := readManual(t, "settings")
 	generated := generateTables(page, programKeys(t))
 	if *update {
-		if err := os.WriteFile(manualPath, []byte(generated), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(manualPath, []byte(generated), 0o644))
 		page = generated
 	}
 	if page != generated {

@@ -22,9 +22,7 @@ func TestItsOwnNodeIsKnownByAnyFileThatTheNodeReads(t *testing.T) {
 	} {
 		n := NodeDefaults()
 		n.ListenAddress, n.Tls.CertFile = server.Listener.Addr().String(), filepath.Join(t.TempDir(), name)
-		if err := os.WriteFile(n.Tls.CertFile, text, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(n.Tls.CertFile, text, 0o600))
 		client := http.Client{Transport: n.LocalTransport()}
 		answer, err := client.Get(n.LocalURL())
 		if err != nil {

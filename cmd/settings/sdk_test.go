@@ -32,9 +32,7 @@ func TestTheServicesOwnAccountNeedsNoUserWithTheSDK(t *testing.T) {
 		t.Fatalf("got %v, %v", faults, c.Warnings)
 	}
 	cfg, err := c.ScomConfig()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if got := cfg.Consoles[0]; got.URL != "sdk://scom1" || !got.UseCurrentUser || got.Name != "scom1" {
 		t.Errorf("got %+v", got)
 	}

@@ -16,9 +16,7 @@ func TestASealedSecretOpensWhereItsKeyIs(t *testing.T) {
 	both := sealedValue(t, sealedPassword, key, rotated(t, other))
 	for _, on := range []string{dir, other} {
 		s, err := ParseSecret(both, on)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		if got, err := s.Resolve(); got != sealedPassword || err != nil {
 			t.Errorf("got %q, %v, want %q", got, err, sealedPassword)
 		}
@@ -38,9 +36,7 @@ func TestWhatCannotBeOpenedSaysWhy(t *testing.T) {
 	sealed := sealedValue(t, sealedPassword, rotated(t, dir))
 	keyFile := func(text string) string {
 		d := t.TempDir()
-		if err := os.WriteFile(filepath.Join(d, SecretKeyFileName), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(filepath.Join(d, SecretKeyFileName), []byte(text), 0o600))
 		return d
 	}
 	flipped := []byte(sealed) // the last letters are the sealed text's own

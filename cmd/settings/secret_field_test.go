@@ -93,9 +93,7 @@ func TestEverySecretKeyHasAPlace(t *testing.T) {
 func setTo(t *testing.T, text, key, reference string) string {
 	t.Helper()
 	places, err := FindSecretFields([]byte(text), key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for i := range places {
 		places[i].Reference = reference
 	}
@@ -126,9 +124,7 @@ func sealers(t *testing.T, dir string) (set, seal func(secret string) string) {
 	key := rotated(t, dir)
 	set = func(secret string) string {
 		reference, err := SealForSecretSet(secret, key)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		return reference
 	}
 	return set, func(secret string) string { return sealedValue(t, secret, key) }

@@ -46,9 +46,7 @@ func TestLocalSecretsAreThoseInUseThatEachNodeKeeps(t *testing.T) {
 
 func TestAKeytabIsNamedByItsPlaceInTheSettings(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "scom.keytab"), []byte("keys"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(filepath.Join(dir, "scom.keytab"), []byte("keys"), 0o600))
 	const text = `{"MoogServers": [{"MoogUrl": "http://lam:80/events"}], "ScomServers": [
 		{"ScomAddressHost": "scom1", "Priority": 2, "Domain": "D.COM", "UserId": "u", "Password": "plain:p"},
 		{"ScomAddressHost": "scom2", "Priority": 1, "Domain": "D.COM", "UserId": "u",

@@ -17,22 +17,16 @@ import (
 func rotated(t *testing.T, dir string) age.Recipient {
 	t.Helper()
 	public, err := RotateKey(dir, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	to, err := ParseRecipient(public)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return to
 }
 
 func sealedValue(t *testing.T, secret string, to ...age.Recipient) string {
 	t.Helper()
 	value, err := Seal(secret, to...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return value
 }
 
@@ -95,9 +89,7 @@ func TestASecretIsRecognisedInAnyFormAndFromEarlierVersions(t *testing.T) {
 	dir := t.TempDir()
 	key := rotated(t, dir)
 	t.Setenv("SC_TEST_SECRET", "scom-password")
-	if err := os.WriteFile(filepath.Join(dir, "pw"), []byte("scom-password\r\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(filepath.Join(dir, "pw"), []byte("scom-password\r\n"), 0o600))
 	forms := []string{"plain:scom-password", "env:SC_TEST_SECRET", "file:pw", sealedValue(t, "scom-password", key), sealedValue(t, "scom-password", key)}
 	for _, stored := range forms {
 		for _, copied := range forms {
@@ -119,13 +111,9 @@ func TestANewFileValueCannotNameTheNodesOwnSecrets(t *testing.T) {
 		t.Fatal(faults)
 	}
 	for _, name := range []string{"token", SecretKeyFileName, ActiveCopyName, "key"} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte("one line"), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(filepath.Join(dir, name), []byte("one line"), 0o600))
 	}
-	if err := os.Link(filepath.Join(dir, "token"), filepath.Join(dir, "link")); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Link(filepath.Join(dir, "token"), filepath.Join(dir, "link")))
 	inUse := siteWith(t, dir, "plain:x", "plain:lam-token", "file:token")
 	stored := func() []state.ConfigVersion { return []state.ConfigVersion{{Text: inUse.Text}} }
 	for file, want := range map[string]int{"token": 1, "./link": 1, SecretKeyFileName: 1, ActiveCopyName: 1, "key": 0, "missing": 0} {

@@ -73,9 +73,7 @@ func TestAFileWithAReplacedSecretCanStillBeEdited(t *testing.T) {
 		{"a file:x 3", []string{"a SET 3", "a SET 2", "a SET 1", "a file:x 1"}, FileEquivalent},
 		{"a file:x 2", []string{"a SET 3", "a SET 2", "a SET 1", "a file:x 1"}, FileReverted},
 	} {
-		if err := os.WriteFile(filepath.Join(n.Dir, ClusterFileName), scomVersions(references, step.file)[0].Text, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(filepath.Join(n.Dir, ClusterFileName), scomVersions(references, step.file)[0].Text, 0o600))
 		history := scomVersions(references, step.newestFirst...)
 		a.Text = history[0].Text
 		a.History = func() []state.ConfigVersion { return history }

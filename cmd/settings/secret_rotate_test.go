@@ -9,13 +9,9 @@ import (
 func TestResealingLocksOutTheEarlierKey(t *testing.T) {
 	dir, lost := t.TempDir(), t.TempDir()
 	first := rotated(t, dir)
-	if err := os.CopyFS(lost, os.DirFS(dir)); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.CopyFS(lost, os.DirFS(dir)))
 	set, err := SealForSecretSet("secret", first)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	shared, foreign := sealedValue(t, "secret", first), sealedValue(t, "other", rotated(t, t.TempDir()))
 	before := siteWith(t, dir, set, "plain:lam-token", shared, "plain:hook-key", shared, "plain:client", foreign)
 

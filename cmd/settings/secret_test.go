@@ -19,9 +19,7 @@ func TestASecretNeverPrintsItself(t *testing.T) {
 	s := mustSecret(t, "plain:"+text)
 	o := outer{s, s}
 	asJSON, err := json.Marshal(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for _, shown := range []string{
 		fmt.Sprint(s), fmt.Sprintf("%v %+v %#v %s %q %x %d", s, s, s, s, s, s, s), fmt.Sprintf("%v %+v %#v", o, o, o),
 		fmt.Sprintf("%+v %#v", &o, &o), fmt.Sprintf("%v", []Secret{s}), fmt.Sprintf("%+v", SecretRef{Key: "k", Line: 1, Secret: s}),
@@ -42,9 +40,7 @@ func TestASecretNeverPrintsItself(t *testing.T) {
 func TestSecretsAreResolvedWhenUsed(t *testing.T) {
 	dir := t.TempDir()
 	file := func(name, text string) {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	file("unix", "pass word\n")
 	file("windows", "\xef\xbb\xbfpass\r\n")
@@ -86,9 +82,7 @@ func TestSecretsAreResolvedWhenUsed(t *testing.T) {
 		"file:absent":        "read the secret: open " + filepath.Join(dir, "absent") + ": " + syscall.ENOENT.Error() + ": write it into that file, as its only line",
 	} {
 		s, err := ParseSecret(ref, dir)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		if got, err := s.Resolve(); got != "" || err == nil || err.Error() != want {
 			t.Errorf("%s: got %q, %v, want %s", ref, got, err, want)
 		}

@@ -45,9 +45,7 @@ func TestSecretsAreHiddenAndRestoredUnderKeysInAnyCase(t *testing.T) {
 
 func TestCommandsEditAListThatIsWrittenAsOneValue(t *testing.T) {
 	builder, err := AddDestination([]byte(typedSettings), "slack", "chat")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if got := builder.SpellAssignment("mapping.Text=name == 'a'"); got != "Mapping.Text=name == 'a'" {
 		t.Errorf("a flag's key is spelled as in %q", got)
 	}

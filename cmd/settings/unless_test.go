@@ -63,9 +63,7 @@ func TestANewPagerIsOfferedOnlyTeamsThatLeaveItAlerts(t *testing.T) {
 		{name: "a second catch-all", typ: "pagerduty", entries: []string{dbaEntry, pagerWith("noc", `"Unless": ["dba"]`)}},
 	} {
 		entry, err := AddDestination([]byte(someDestinations(c.entries...)), c.typ, "new")
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		entry.Set("Filter", errors)
 		if got := entry.PossibleTeams(); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)

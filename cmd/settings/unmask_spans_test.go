@@ -62,9 +62,7 @@ func TestARepairOutdatesTheNodesFile(t *testing.T) {
 	n := &Node{Dir: t.TempDir()}
 	for _, account := range []string{"svc", "svc:pw"} {
 		a := Active{Text: []byte(strings.Replace(string(damaged), redact.Hidden, account, 1)), FileDigests: FileDigests{Digest(damaged), Digest(damaged)}}
-		if err := os.WriteFile(a.FilePath(n), damaged, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(a.FilePath(n), damaged, 0o600))
 		a.History = a.SingleVersionHistory
 		if got, _ := a.CompareFile(n); got != FileOlder {
 			t.Errorf("%s: state %d", account, got)

@@ -71,9 +71,7 @@ func freePort(t *testing.T) string {
 func (b *bench) file(name, text string, mode os.FileMode) string {
 	b.t.Helper()
 	path := filepath.Join(b.dir, name)
-	if err := os.WriteFile(path, []byte(text), mode); err != nil {
-		b.t.Fatal(err)
-	}
+	must(b.t, os.WriteFile(path, []byte(text), mode))
 	return path
 }
 
@@ -106,9 +104,7 @@ func listing(t *testing.T, dir string) string {
 		all = append(all, path)
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return strings.Join(all, "\n")
 }
 
@@ -253,9 +249,7 @@ func TestCheckOfAPortInUseIsAWarning(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	b := newBench(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer l.Close()
 	n, _ := settings.ParseNode("f", []byte(b.node), "")
 	b.node = strings.ReplaceAll(b.node, n.ListenAddress, l.Addr().String())
@@ -285,9 +279,7 @@ func TestCheckKnowsTheNodeThatRunsHere(t *testing.T) {
 		}))
 		defer node.Close()
 		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		defer l.Close()
 		n, _ := settings.ParseNode("f", []byte(b.node), "")
 		b.node = strings.ReplaceAll(b.node, n.ListenAddress, node.Listener.Addr().String())
@@ -309,9 +301,7 @@ func (b *bench) identity(name, node, clusterID string) {
 	if name == "identity.json" {
 		body = fmt.Sprintf(`{"Identity":%s,"Sum":%d}`, body, crc32.Checksum([]byte(body), crc32.MakeTable(crc32.Castagnoli)))
 	}
-	if err := os.MkdirAll(filepath.Join(b.dir, "data"), 0o700); err != nil {
-		b.t.Fatal(err)
-	}
+	must(b.t, os.MkdirAll(filepath.Join(b.dir, "data"), 0o700))
 	b.file(filepath.Join("data", name), body, 0o600)
 }
 
@@ -360,9 +350,7 @@ func TestCheckKnowsWhoNeedsTheClusterFile(t *testing.T) {
 	b := newBench(t)
 	b.cluster = ""
 	b.file("x", "", 0o600)
-	if err := os.MkdirAll(filepath.Join(b.dir, "data", "raft", "state"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.MkdirAll(filepath.Join(b.dir, "data", "raft", "state"), 0o700))
 	if r, out := b.check(); !r.OK() || !strings.Contains(out, "this node uses the cluster's settings") {
 		t.Errorf("a Primary with state: got\n%s", out)
 	}
@@ -392,36 +380,26 @@ func certificates(t *testing.T, dir, name string, authority time.Duration, until
 		KeyUsage: x509.KeyUsageCertSign, NotAfter: time.Now().Add(authority)}, nil, nil)
 	leaf, key := sign(t, &x509.Certificate{Subject: pkix.Name{CommonName: name}, DNSNames: []string{name}, NotAfter: until, ExtKeyUsage: usage}, ca, caKey)
 	der, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for file, block := range map[string]*pem.Block{
 		"cluster-ca.crt": {Type: "CERTIFICATE", Bytes: ca.Raw}, "cluster.crt": {Type: "CERTIFICATE", Bytes: leaf.Raw}, "cluster.key": {Type: "PRIVATE KEY", Bytes: der},
 	} {
-		if err := os.WriteFile(filepath.Join(dir, file), pem.EncodeToMemory(block), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(filepath.Join(dir, file), pem.EncodeToMemory(block), 0o600))
 	}
 }
 
 func sign(t *testing.T, c, parent *x509.Certificate, parentKey *ecdsa.PrivateKey) (*x509.Certificate, *ecdsa.PrivateKey) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if parent == nil {
 		parent, parentKey = c, key
 	}
 	c.SerialNumber, c.NotBefore = big.NewInt(1), time.Now().Add(-2000*time.Hour)
 	der, err := x509.CreateCertificate(rand.Reader, c, parent, &key.PublicKey, parentKey)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return cert, key
 }
 
@@ -487,5 +465,13 @@ func TestWhoRefusesWhatCanNeverWork(t *testing.T) {
 	}
 	if r := CheckFiles(filepath.Join(b.dir, "node.json"), "", nil, nil); len(r.Faults) != 0 || len(r.Warnings) != 1 {
 		t.Errorf("doctor: %v, %v", r.Faults, r.Warnings)
+	}
+}
+
+// must ends the test if a step that it depends on has failed.
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

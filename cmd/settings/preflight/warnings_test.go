@@ -48,9 +48,7 @@ func TestAChangeWarnsIfAnOutageWouldPageNobody(t *testing.T) {
 	without := func(before *settings.Cluster, name string) (*settings.Cluster, string) {
 		t.Helper()
 		text, err := settings.RemoveDestination(before.Text, name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		after, faults := settings.ParseCluster(settings.ClusterFileName, text, settings.Options{})
 		if len(faults) > 0 {
 			t.Fatal(faults)
@@ -90,9 +88,7 @@ func TestCheckWarnsIfHTTPSUsesACertificateWithoutTheHost(t *testing.T) {
 		issued, _ := ca.Issue("n", host, time.Now())
 		for _, text := range []string{node, withoutClusterTLS + "}"} {
 			path := filepath.Join(t.TempDir(), "node.json")
-			if err := errors.Join(pki.Write(filepath.Dir(path), issued.Files), os.WriteFile(path, []byte(text), 0o600)); err != nil {
-				t.Fatal(err)
-			}
+			must(t, errors.Join(pki.Write(filepath.Dir(path), issued.Files), os.WriteFile(path, []byte(text), 0o600)))
 			if got := fmt.Sprint(Check(path, "", nil).Warnings); strings.Contains(got, "does not name localhost") != want {
 				t.Errorf("issued for %q, with %s: got %s", host, text, got)
 			}
@@ -103,12 +99,8 @@ func TestCheckWarnsIfHTTPSUsesACertificateWithoutTheHost(t *testing.T) {
 func TestACopyInAnEmptiedDataFolderIsNotInUse(t *testing.T) {
 	b := newBench(t)
 	n, _ := settings.LoadNode(b.file("node.json", b.node, 0o600))
-	if err := os.Mkdir(n.DataDir, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := n.SaveActiveCopy(&settings.Active{Version: 4, Text: []byte("{}")}); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Mkdir(n.DataDir, 0o700))
+	must(t, n.SaveActiveCopy(&settings.Active{Version: 4, Text: []byte("{}")}))
 	if r, out := b.check(); !r.OK() || !strings.Contains(r.Subject, ErrNoneInUse.Error()) {
 		t.Errorf("got\n%s", out)
 	}
@@ -127,13 +119,9 @@ func TestCheckKnowsSealedSecrets(t *testing.T) {
 	b := newBench(t)
 	keyText, public, keyErr := settings.NewSecretKey(time.Now())
 	recipient, parseErr := settings.ParseRecipient(public)
-	if err := errors.Join(keyErr, parseErr); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errors.Join(keyErr, parseErr))
 	sealed, err := settings.Seal("hunter2", recipient)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	key := b.file(settings.SecretKeyFileName, string(keyText), 0o600)
 	b.clusterKeys("file:pw", sealed)
 	if _, out := b.check(); strings.Contains(out, "Password") {
@@ -145,9 +133,7 @@ func TestCheckKnowsSealedSecrets(t *testing.T) {
 	}
 
 	if runtime.GOOS != "windows" {
-		if err := os.Chmod(key, 0o644); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.Chmod(key, 0o644))
 		if _, out := b.check(); !strings.Contains(out, "other accounts on this machine can read "+settings.SecretKeyFileName) {
 			t.Errorf("check says nothing of a key that everybody can read:\n%s", out)
 		}

@@ -21,9 +21,7 @@ func makeAzure(t *testing.T) (dir string) {
 	dir = t.TempDir()
 	var out bytes.Buffer
 	a := Azure{Workspace: workspace + "/", Location: "West Europe", Out: dir}
-	if err := a.WriteFiles(&out); err != nil {
-		t.Fatal(err)
-	}
+	must(t, a.WriteFiles(&out))
 	if !strings.Contains(out.String(), "bash setup.sh") {
 		t.Errorf("it does not say what to do next:\n%s", &out)
 	}
@@ -41,17 +39,11 @@ func TestTheTablesHaveAColumnForEachFieldOfARow(t *testing.T) {
 		columns []column
 	}{"table.json": {false, alertColumns}, "events.json": {true, eventColumns}} {
 		n, err := normalise.Compile(normalise.Config{ManagementGroup: "MG", Shape: azure.Shape, ForSCOMEvents: c.events})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		row, err := n.Append(nil, &alert.Alert{ID: alert.ID{1}, Name: "x", LastModified: time.Now()})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		var fields map[string]any
-		if err := json.Unmarshal(row, &fields); err != nil {
-			t.Fatal(err)
-		}
+		must(t, json.Unmarshal(row, &fields))
 		for _, file := range []string{table, "dcr.json"} {
 			text := read(t, dir, file)
 			for name := range fields {

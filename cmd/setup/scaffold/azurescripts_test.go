@@ -36,27 +36,20 @@ func newSite(t *testing.T) *site {
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", s.bin, "./testdata/az").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	s.must((&aztest.Tenant{Resources: map[string]object{}}).Save(filepath.Join(s.bin, "tenant")))
+	must(s.t, (&aztest.Tenant{Resources: map[string]object{}}).Save(filepath.Join(s.bin, "tenant")))
 	return s
-}
-
-func (s *site) must(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
 }
 
 func (s *site) tenant() *aztest.Tenant {
 	t, err := aztest.Load(filepath.Join(s.bin, "tenant"))
-	s.must(err)
+	must(s.t, err)
 	return t
 }
 
 func (s *site) change(do func(*aztest.Tenant)) {
 	t := s.tenant()
 	do(t)
-	s.must(t.Save(filepath.Join(s.bin, "tenant")))
+	must(s.t, t.Save(filepath.Join(s.bin, "tenant")))
 }
 
 func workspaceIn(group, name string) string {
@@ -66,7 +59,7 @@ func workspaceIn(group, name string) string {
 // scripts runs init --azure.
 func (s *site) scripts(workspace string) (dir string) {
 	dir = s.t.TempDir()
-	s.must(Azure{Workspace: workspace, Location: "westeurope", Out: dir}.WriteFiles(io.Discard))
+	must(s.t, Azure{Workspace: workspace, Location: "westeurope", Out: dir}.WriteFiles(io.Discard))
 	return filepath.Join(dir, "azure")
 }
 
@@ -75,11 +68,11 @@ func (s *site) released(workspace string) (dir string) {
 	dir = s.scripts(workspace)
 	group, _, _ := strings.Cut(workspace, "/providers/")
 	text := bytes.NewBufferString("export MSYS_NO_PATHCONV=1\n") // that release lacks it, and Git's bash would turn the ids into paths
-	s.must(template.Must(template.ParseFiles("testdata/azure-setup-8674215.sh.tmpl")).Execute(text, map[string]string{
+	must(s.t, template.Must(template.ParseFiles("testdata/azure-setup-8674215.sh.tmpl")).Execute(text, map[string]string{
 		"Workspace": workspace, "Rule": group + "/providers/Microsoft.Insights/dataCollectionRules/scom-alerts",
 		"Table": azureTable, "Stream": azureStream, "EventTable": azureEventTable, "EventStream": azureEventStream,
 	}))
-	s.must(os.WriteFile(filepath.Join(dir, "setup.sh"), text.Bytes(), 0o600))
+	must(s.t, os.WriteFile(filepath.Join(dir, "setup.sh"), text.Bytes(), 0o600))
 	return dir
 }
 
@@ -101,7 +94,7 @@ func (s *site) setUp(dir string) printedEntry {
 	if code != 0 || len(secrets) != 1 {
 		s.t.Fatalf("exit code %d, secrets %q:\n%s", code, secrets, out)
 	}
-	s.must(os.Rename(secrets[0], filepath.Join(s.node, filepath.Base(secrets[0]))))
+	must(s.t, os.Rename(secrets[0], filepath.Join(s.node, filepath.Base(secrets[0]))))
 	_, entry, _ := strings.Cut(out, `{"Name": "azure"`)
 	entry, _, _ = strings.Cut(entry, "},")
 	text := `{"ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "plain:x"}], "Destinations": [{"Name": "azure"` + entry + "}]}"
@@ -110,7 +103,7 @@ func (s *site) setUp(dir string) printedEntry {
 		s.t.Fatalf("%v\n%s", faults, out)
 	}
 	var printed struct{ Destinations []printedEntry }
-	s.must(json.Unmarshal([]byte(text), &printed))
+	must(s.t, json.Unmarshal([]byte(text), &printed))
 	return printed.Destinations[0]
 }
 
@@ -134,9 +127,9 @@ func (s *site) delivers(d printedEntry, workspace string) {
 	s.t.Helper()
 	t := s.tenant()
 	reference, err := settings.ParseSecret(d.ClientSecret, s.node)
-	s.must(err)
+	must(s.t, err)
 	secret, err := reference.Resolve()
-	s.must(err)
+	must(s.t, err)
 	i := slices.IndexFunc(t.Apps, func(a aztest.Application) bool { return a.AppID == d.ClientID && slices.Contains(a.Secrets, secret) })
 	if i < 0 {
 		s.t.Fatalf("the entry for %s cannot log on", workspace)

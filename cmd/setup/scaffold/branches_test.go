@@ -17,9 +17,7 @@ func TestEveryTemplateBranchIsRendered(t *testing.T) {
 
 	coverage := instrumentTemplates(t)
 	azure := Azure{Workspace: workspace, Location: "westeurope", Out: filepath.Join(t.TempDir(), "made")}
-	if err := azure.WriteFiles(io.Discard); err != nil {
-		t.Fatal(err)
-	}
+	must(t, azure.WriteFiles(io.Discard))
 
 	g := templatetest.NewGenerator(1)
 	for i := 0; i < maxFixtures && !coverage.Complete(); i++ {
@@ -27,9 +25,7 @@ func TestEveryTemplateBranchIsRendered(t *testing.T) {
 		if _, err := p.nodeText(&p.Machines[0]); err != nil {
 			t.Fatal(err)
 		}
-		if err := p.printNextSteps(io.Discard); err != nil {
-			t.Fatal(err)
-		}
+		must(t, p.printNextSteps(io.Discard))
 	}
 	coverage.Check(t)
 }
@@ -38,16 +34,12 @@ func TestEveryTemplateBranchIsRendered(t *testing.T) {
 func instrumentTemplates(t *testing.T) *templatetest.Coverage {
 	t.Helper()
 	names, err := fs.Glob(templateFiles, "*")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	coverage := new(templatetest.Coverage)
 	templates := map[string]*template.Template{}
 	for _, name := range names {
 		parsed, err := parseTemplate(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		coverage.InstrumentText(parsed)
 		templates[name] = parsed.Option("missingkey=error") // Azure's templates get a map
 	}
@@ -80,9 +72,7 @@ func generatePlan(t *testing.T, g *templatetest.Generator) *plan {
 	o.NoTokenFrom = templatetest.Pick(g, nil, []string{"192.0.2.20", "192.0.2.21"})
 	o.Packaged = templatetest.Generate[bool](g)
 	p, err := newPlan(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 
 	// These fields come from other files to import.
 	p.Past.Log = templatetest.Pick(g, nil, &settings.Log{Level: "info", MaxSizeMB: 1, MaxBackups: 1})

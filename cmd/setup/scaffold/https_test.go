@@ -55,9 +55,7 @@ func TestAnImportAdmitsTheOriginalMoobot(t *testing.T) {
 		o := Options{Primary: "c1", Secondary: "c2", Import: "../testdata/original.json", Out: "out", NoTokenFrom: c.flag}
 		o.LookUp = func(host string) []string { return c.hosts[host] }
 		draft, err := NewDraft(o, "", nil, io.Discard)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		for _, node := range draft.Nodes {
 			n, _ := settings.ParseNode("", node.Text, "")
 			if !slices.Equal(n.Auth.NoTokenFrom, c.want) || n.Auth.CallbackTokenFile == "" || n.Auth.ReadTokenFile == "" || !n.ServesClusterCert() {

@@ -25,17 +25,11 @@ func golden(t *testing.T, name, got string) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
 	if *update {
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+		must(t, os.WriteFile(path, []byte(got), 0o644))
 	}
 	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if got != string(want) {
 		t.Errorf("%s differs (-update rewrites it); got\n%s", name, got)
 	}
@@ -53,9 +47,7 @@ func three() Options {
 func mustInit(t *testing.T, o Options, in io.Reader) string {
 	t.Helper()
 	var out strings.Builder
-	if err := Init(o, in, &out); err != nil {
-		t.Fatal(err)
-	}
+	must(t, Init(o, in, &out))
 	return out.String()
 }
 
@@ -166,9 +158,7 @@ func TestThePathsAreThoseOfTheSystem(t *testing.T) {
 func read(t *testing.T, path ...string) string {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(path...))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return string(b)
 }
 
@@ -186,9 +176,7 @@ func listing(t *testing.T, dir string) string {
 		fmt.Fprintln(&b, filepath.ToSlash(rel))
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return b.String()
 }
 
@@ -217,9 +205,7 @@ func private(t *testing.T, dir string) {
 func loads(t *testing.T, dir string) {
 	t.Helper()
 	nodes, err := os.ReadDir(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	var members []string
 	for _, d := range nodes {
 		if d.Name() == authorityDir {
@@ -349,9 +335,7 @@ func TestInitNeverOverwrites(t *testing.T) {
 	o := three()
 	o.Out = t.TempDir()
 	mine := filepath.Join(o.Out, "witness")
-	if err := os.WriteFile(mine, []byte("mine"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(mine, []byte("mine"), 0o600))
 	err := Init(o, nil, new(bytes.Buffer))
 	if want := mine + " already exists, and init overwrites nothing"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
@@ -387,13 +371,19 @@ func TestSettingsForWindowsHaveItsLineEnds(t *testing.T) {
 		o := three()
 		o.Out, o.GOOS, o.Import, o.ScomUser = "made", "windows", imported, `CONTOSO\svc`
 		d, err := NewDraft(o, "", nil, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		for _, text := range []string{string(d.Settings), string(d.Nodes[0].Text)} {
 			if got, want := strings.Count(text, "\r"), strings.Count(text, "\n"); got != want {
 				t.Errorf("import %q: got %d CRs, want %d", imported, got, want)
 			}
 		}
+	}
+}
+
+// must ends the test if a step that it depends on has failed.
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

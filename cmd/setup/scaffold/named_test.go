@@ -60,9 +60,7 @@ func TestTheImportKeepsTheOldPort(t *testing.T) {
 	} {
 		old := filepath.Join(t.TempDir(), "old.json")
 		text := strings.Replace(read(t, original), `"SCOMConnectorRestUrl": ""`, `"SCOMConnectorRestUrl": "`+c.address+`"`, 1)
-		if err := os.WriteFile(old, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(old, []byte(text), 0o600))
 		node, cfg, out := initialised(t, Options{Primary: "a", Import: old, Port: c.flag, Name: "emea"})
 		if node.ListenAddress != c.listen || !strings.Contains(out, c.said) || cfg.ConnectorName != "emea" {
 			t.Errorf("%s: %q listens on %s, want emea on %s and %q in\n%s", c.address, cfg.ConnectorName, node.ListenAddress, c.listen, c.said, out)

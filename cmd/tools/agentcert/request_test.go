@@ -46,13 +46,9 @@ func TestRequestsThatSCOMCouldNotUseAreRefusedWithTheReason(t *testing.T) {
 		return c.text(t)
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	ecc, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	changed := good.der(t)
 	changed[bytes.Index(changed, []byte("\x00e\x00x\x00a"))+1] = 'E'
 	for name, c := range map[string]struct {

@@ -24,9 +24,7 @@ func newAuthority(t *testing.T, roots []byte) *Authority {
 		t.Fatal(err)
 	}
 	a, err := Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return a
 }
 
@@ -41,44 +39,30 @@ func someAuthority(t *testing.T) *Authority {
 		made := newAuthority(t, nil)
 		for _, name := range []string{RootFile, keyFile, ServersFile} {
 			text, err := os.ReadFile(filepath.Join(made.dir, name))
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			unused = append(unused, pki.File{Name: name, Text: text})
 		}
 	}
-	if err := pki.Write(dir, unused); err != nil {
-		t.Fatal(err)
-	}
+	must(t, pki.Write(dir, unused))
 	a, err := Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return a
 }
 
 func signFor(t *testing.T, a *Authority, c certreq) (IssuedCert, *x509.Certificate) {
 	t.Helper()
 	r, err := parseRequest(c.text(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	i, err := a.Sign(r, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	cert, err := x509.ParseCertificate(i.Cert)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return i, cert
 }
 
 func put(t *testing.T, dir, name string, data []byte) {
 	t.Helper()
-	if err := os.WriteFile(filepath.Join(dir, name), data, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(filepath.Join(dir, name), data, 0o600))
 }
 
 var plain = certreq{names: []string{"sql07.dmz.example.com"}, spec: 1, provider: schannel}
@@ -147,13 +131,9 @@ func TestOpenSSLAcceptsTheCertificate(t *testing.T) {
 	if err != nil || len(found) != 1 || found[0].State != StateWaiting {
 		t.Fatalf("got %+v, %v", found, err)
 	}
-	if err := a.IssueInstaller(&found[0], dir, time.Now()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, a.IssueInstaller(&found[0], dir, time.Now()))
 	cert, err := x509.ParseCertificate(found[0].issued.Cert)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	put(t, dir, "cert", encodePEM(cert))
 	for _, purpose := range []string{"sslserver", "sslclient"} {
 		openssl("verify", "-x509_strict", "-purpose", purpose, "-CAfile", filepath.Join(a.dir, RootFile), "cert")
@@ -166,9 +146,7 @@ func TestTheInstallerSetsWhatSCOMReads(t *testing.T) {
 	a := newAuthority(t, encodePEM(other.cert))
 	i, cert := signFor(t, a, plain)
 	script, err := a.Installer(i)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	reversed := ""
 	for _, b := range cert.SerialNumber.Bytes() {
 		reversed = fmt.Sprintf("%02x", b) + reversed
@@ -192,17 +170,13 @@ func TestWhoMayBeSignedForByAList(t *testing.T) {
 	put(t, share, "half.csr", plain.text(t)[:200])
 	put(t, share, "broken.csr", []byte("hello"))
 	put(t, share, "notes.txt", []byte("hello"))
-	if err := os.Symlink("new.req", filepath.Join(share, "link.req")); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Symlink("new.req", filepath.Join(share, "link.req")))
 	servers := inUTF16(t, []byte("# ours\r\nms1.EXAMPLE.com\r\n"))
 	put(t, a.dir, ServersFile, servers)
 	look := func() map[string]FoundRequest {
 		t.Helper()
 		found, _, err := a.ScanRequests(share, time.Now())
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		all := map[string]FoundRequest{}
 		for _, f := range found {
 			all[filepath.Base(f.File)] = f
@@ -215,9 +189,7 @@ func TestWhoMayBeSignedForByAList(t *testing.T) {
 		t.Fatalf("got %+v", all)
 	}
 	f := all["new.req"]
-	if err := a.IssueInstaller(&f, share, time.Now()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, a.IssueInstaller(&f, share, time.Now()))
 	f = look()["new.req"]
 	if f.State != StateSigned || !a.HasInstaller(&f, share) {
 		t.Errorf("after signing: %+v", f)
@@ -253,9 +225,7 @@ func TestTwoRequestsForOneNameWaitForAPerson(t *testing.T) {
 		t.Errorf("they ask %q and %q", found[0].ConfirmReason, found[1].ConfirmReason)
 	}
 	for i := range found { // a person signs for both
-		if err := a.IssueInstaller(&found[i], share, time.Now()); err != nil {
-			t.Fatal(err)
-		}
+		must(t, a.IssueInstaller(&found[i], share, time.Now()))
 	}
 	if found = look(); found[0].State != StateReplaced || found[1].State != StateSigned || !a.HasInstaller(&found[1], share) {
 		t.Errorf("the installer is not that of the newer certificate: %s, %s", found[0].State, found[1].State)
@@ -295,9 +265,7 @@ func TestTheListOutlivesACrash(t *testing.T) {
 	a := someAuthority(t)
 	signFor(t, a, plain)
 	f, err := os.OpenFile(filepath.Join(a.dir, issuedFile), os.O_APPEND|os.O_WRONLY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if _, err := io.WriteString(f, "\n{\"name\":\"x"); err != nil {
 		t.Fatal(err)
 	}
@@ -313,9 +281,7 @@ func TestOpenSaysWhatIsWrongWithTheRootFile(t *testing.T) {
 	dir := someAuthority(t).dir
 	file := filepath.Join(dir, RootFile)
 	root, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for text, want := range map[string]string{
 		"":                          " has 0 certificates, not one",
 		string(root) + string(root): " has 2 certificates, not one",
@@ -325,5 +291,13 @@ func TestOpenSaysWhatIsWrongWithTheRootFile(t *testing.T) {
 		if _, err := Open(dir); err == nil || err.Error() != RootFile+want {
 			t.Errorf("got %v, want %s", err, RootFile+want)
 		}
+	}
+}
+
+// must ends the test if a step that it depends on has failed.
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

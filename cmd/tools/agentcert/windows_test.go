@@ -39,9 +39,7 @@ func keyOf(t testing.TB, bits int) *rsa.PrivateKey {
 	}
 	t.Setenv("GODEBUG", "rsa1024min=0") // makes small keys, too
 	k, err := rsa.GenerateKey(rand.Reader, bits)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	keys.Store(bits, k)
 	return k
 }
@@ -59,9 +57,7 @@ func (c certreq) der(t testing.TB) []byte {
 	}
 	key := keyOf(t, c.bits)
 	public, err := x509.MarshalPKIXPublicKey(&key.PublicKey)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	var b cryptobyte.Builder
 	b.AddASN1(der.SEQUENCE, func(b *cryptobyte.Builder) {
 		b.AddASN1Int64(0)
@@ -81,17 +77,13 @@ func (c certreq) der(t testing.TB) []byte {
 	info := b.BytesOrPanic()
 	sum := sha256.Sum256(info)
 	signature, err := rsa.SignPKCS1v15(rand.Reader, key, crypto.SHA256, sum[:])
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	request, err := asn1.Marshal(struct {
 		Info      asn1.RawValue
 		Algorithm pkix.AlgorithmIdentifier
 		Signature asn1.BitString
 	}{asn1.RawValue{FullBytes: info}, pkix.AlgorithmIdentifier{Algorithm: asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 1, 11}, Parameters: asn1.NullRawValue}, asn1.BitString{Bytes: signature, BitLength: 8 * len(signature)}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if c.cmc {
 		return inCMC(request)
 	}
@@ -165,8 +157,6 @@ func inCMC(request []byte) []byte {
 func inUTF16(t testing.TB, text []byte) []byte {
 	t.Helper()
 	out, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().Bytes(text)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return out
 }

@@ -18,14 +18,10 @@ func TestACopyGetsTheNewEntriesOfARestoredRecord(t *testing.T) {
 			time.Sleep(time.Minute)
 			own.appendAndSave(some(rnd, 5, time.Now()))
 			b, _ := own.ExportFrom(other.NextNumber("scomc1"))
-			if err := other.Import("scomc1", b); err != nil {
-				t.Fatal(err)
-			}
+			must(t, other.Import("scomc1", b))
 		}
 		write()
-		if err := os.CopyFS(backup, os.DirFS(dir)); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.CopyFS(backup, os.DirFS(dir)))
 		write()
 		own = Open(config(backup))
 		write()

@@ -14,13 +14,9 @@ func TestABlockKeepsTheCauseOfARepeatBesideTheFlags(t *testing.T) {
 
 	block := new(blockEncoder).encode(nil, entries, 0)
 	head, err := parseHeader(block)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	got, err := new(blockDecoder).decode(&head, block)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for i := range entries {
 		if got[i].Change != entries[i].Change {
 			t.Errorf("entry %d: got %+v, want %+v", i, got[i].Change, entries[i].Change)

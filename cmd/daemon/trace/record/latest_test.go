@@ -21,9 +21,7 @@ func TestTheLatestWordIsThatOfTheLastLeader(t *testing.T) {
 	for from, to := range map[*Record]*Record{first: second, second: first} {
 		from.save()
 		b, _ := from.ExportFrom(0)
-		if err := to.Import(from.cfg.Node, b); err != nil {
-			t.Fatal(err)
-		}
+		must(t, to.Import(from.cfg.Node, b))
 	}
 	for _, r := range []*Record{first, second} {
 		var got []alert.Outcome

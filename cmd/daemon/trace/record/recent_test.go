@@ -27,9 +27,7 @@ func TestRecentHasTheLastChangesWithAllTheirEntries(t *testing.T) {
 		events[i].Pipeline = "events/default"
 	}
 	r.local.add(slices.Concat(fast, slow, events), 0)
-	if err := r.local.save(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, r.local.save())
 	slices.SortFunc(fast, func(a, b Entry) int { return NewestFirst(a.Version, b.Version) })
 	var want, got []alert.Version
 	for _, e := range fast {

@@ -166,9 +166,7 @@ func TestABrokenBlockIsSkipped(t *testing.T) {
 	r.save()
 	path := r.local.snapshot.Load().segments[0].path
 	whole, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	second := r.local.snapshot.Load().segments[0].blocks[1]
 	for name, at := range map[string]int64{
 		"its head":  second.offset + 5,
@@ -178,9 +176,7 @@ func TestABrokenBlockIsSkipped(t *testing.T) {
 	} {
 		b := slices.Clone(whole)
 		b[at] ^= 0xff
-		if err := os.WriteFile(path, b, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(path, b, 0o600))
 		got := len(everything(Open(config(dir))))
 		if want := 3*entriesPerBlock - 1; got != want && got != want+1 { // the entry that marks the beginning is in the first block
 			t.Errorf("%s: %d entries are left, want %d", name, got, want)
@@ -192,9 +188,7 @@ func TestABrokenBlockIsSkipped(t *testing.T) {
 func TestADiskThatCannotBeWritten(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "record")
 	r := Open(config(dir))
-	if err := os.RemoveAll(dir); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.RemoveAll(dir))
 	all := some(rand.New(rand.NewPCG(7, 8)), 100, noon())
 	r.Append(all[0])
 	r.save()
@@ -209,9 +203,7 @@ func TestADiskThatCannotBeWritten(t *testing.T) {
 	if got := len(r.local.snapshot.Load().tail); got > maxTailEntries {
 		t.Errorf("%d entries wait in memory, want at most %d", got, maxTailEntries)
 	}
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Mkdir(dir, 0o700))
 	r.save()
 	if f := r.Fault(); f.Err != nil {
 		t.Errorf("once it can be written again: %v", f.Err)
@@ -300,9 +292,7 @@ func TestACopyHasTheSameHistory(t *testing.T) {
 			if b, more = own.ExportFrom(other.NextNumber("scomc1")); len(b) > 1<<20*3/4 {
 				t.Fatalf("%d bytes at a time", len(b))
 			}
-			if err := other.Import("scomc1", b); err != nil {
-				t.Fatal(err)
-			}
+			must(t, other.Import("scomc1", b))
 		}
 		other.save()
 	}
@@ -358,9 +348,7 @@ func TestNoShareIsTooLargeToBeSent(t *testing.T) {
 			if b, more = own.ExportFrom(other.NextNumber("scomc1")); len(b) > most {
 				t.Errorf("%s: %d bytes at a time, want at most %d", name, len(b), most)
 			}
-			if err := other.Import("scomc1", b); err != nil {
-				t.Fatal(err)
-			}
+			must(t, other.Import("scomc1", b))
 		}
 		if got := len(everything(other)); got != noted {
 			t.Errorf("%s: the copy has %d entries, want %d", name, got, noted)
@@ -384,4 +372,12 @@ func FuzzBlock(f *testing.F) {
 			_, _ = u.decodeEntries(&h, b, nil)
 		}
 	})
+}
+
+// must ends the test if a step that it depends on has failed.
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }

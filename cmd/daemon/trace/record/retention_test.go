@@ -118,9 +118,7 @@ func TestFewEntriesAreDeletedToo(t *testing.T) {
 	}})
 	other.save()
 	b, _ := other.ExportFrom(0)
-	if err := k.Import("scomc2", b); err != nil {
-		t.Fatal(err)
-	}
+	must(t, k.Import("scomc2", b))
 	for range 40 {
 		k.day(now, 3)
 		now = now.Add(oneDay)

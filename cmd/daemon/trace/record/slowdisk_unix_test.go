@@ -14,15 +14,11 @@ import (
 func TestNobodyWhoNotesWaitsForTheDisk(t *testing.T) {
 	r := Open(config(t.TempDir()))
 	pipe := filepath.Join(r.cfg.Dir, "scomc2"+tailSuffix) // to open it takes until somebody writes to it
-	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, syscall.Mkfifo(pipe, 0o600))
 	taken, noted := make(chan error, 1), make(chan struct{})
 	go func() { taken <- r.Import("scomc2", nil) }()
 	writer, err := os.OpenFile(pipe, os.O_WRONLY, 0) // now the reader is in the middle
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	go func() {
 		r.Append(Entry{})
 		close(noted)
