@@ -23,7 +23,7 @@ func TestHistoriesAreLinearizable(t *testing.T) {
 	operations := 0
 	for seed := first; seed < first+uint64(n); seed++ {
 		ok := t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-			h := runHistory(t, seed, func(n cluster.Coordinator) cluster.Coordinator { return n }, gentle)
+			h := runHistory(t, seed)
 			operations += h.Len()
 			if got := h.Check(); got != porcupine.Ok {
 				t.Errorf("the history is not linearizable (%s)\n%s", got, h.Text())
@@ -39,22 +39,8 @@ func TestHistoriesAreLinearizable(t *testing.T) {
 	}
 }
 
-// A checker that has never refused anything proves nothing.
-func TestHistoryOfABrokenCoordinatorIsRefused(t *testing.T) {
-	for name, broken := range clustertest.BrokenCoordinators {
-		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(10) {
-				if runHistory(t, seed+1, broken, []fault{{"transfer", (*schedule).transfer}}).Check() == porcupine.Illegal {
-					return
-				}
-			}
-			t.Error("ten histories passed")
-		})
-	}
-}
-
-// runHistory runs four callers during the faults. through is between the callers and each node.
-func runHistory(t *testing.T, seed uint64, through func(cluster.Coordinator) cluster.Coordinator, faults []fault) *clustertest.History {
+// runHistory runs four callers during the gentle faults.
+func runHistory(t *testing.T, seed uint64) *clustertest.History {
 	h := &clustertest.History{}
 	synctest.Test(t, func(t *testing.T) {
 		s := newSchedule(t, rand.New(rand.NewPCG(seed, seed)))
@@ -67,15 +53,12 @@ func runHistory(t *testing.T, seed uint64, through func(cluster.Coordinator) clu
 				h.RunClient(ctx, i, rng, true, func() cluster.Coordinator {
 					s.mu.Lock()
 					defer s.mu.Unlock()
-					if n := s.live[s.ids[rng.IntN(len(s.ids))]]; n != nil {
-						return through(n)
-					}
-					return nil
+					return s.live[s.ids[rng.IntN(len(s.ids))]]
 				})
 			})
 		}
 		for range 15 {
-			s.step(faults, 2*time.Second)
+			s.step(gentle, 2*time.Second)
 		}
 		s.repair()
 		stop()

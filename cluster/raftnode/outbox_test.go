@@ -26,35 +26,25 @@ func accept(t *testing.T, n cluster.Coordinator, q state.CloseRequest, entries i
 	return n.Propose(ctx, state.Accept{Request: q, MaxEntries: entries, MaxBytes: state.MaxOutboxBytes})
 }
 
+// The requests are equal except for their IDs, and each is kept.
 func TestTheIDOfARequestAndItsRefusalCrossTheWire(t *testing.T) {
 	three(t, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
 		nodes := []string{"primary", "secondary", "witness"}
-		for i, id := range nodes {
-			res, err := accept(t, c.Node(id), request(id, i), 3)
-			if want := request(id, i).ID; err != nil || res.Err != nil || res.ID != want {
+		for _, id := range nodes {
+			res, err := accept(t, c.Node(id), request(id, 1), 3)
+			if want := request(id, 1).ID; err != nil || res.Err != nil || res.ID != want {
 				t.Errorf("accepted through %s as %q, %v, %v, want %q", id, res.ID, res.Err, err, want)
 			}
 		}
 		for i, id := range nodes { // the same, asked of another node
-			res, err := accept(t, c.Node(nodes[(i+1)%3]), request(id, i), 3)
-			if want := request(id, i).ID; err != nil || res.Err != nil || res.ID != want {
+			res, err := accept(t, c.Node(nodes[(i+1)%3]), request(id, 1), 3)
+			if want := request(id, 1).ID; err != nil || res.Err != nil || res.ID != want {
 				t.Errorf("asked again: %q, %v, %v, want %q", res.ID, res.Err, err, want)
 			}
 		}
 		for _, id := range nodes {
 			if res, err := accept(t, c.Node(id), request(id, 9), 3); err != nil || !errors.Is(res.Err, state.ErrOutboxFull) || res.ID != "" {
 				t.Errorf("one too many through %s: %+v, %v, want %v", id, res, err, state.ErrOutboxFull)
-			}
-		}
-	})
-}
-
-func TestAnEqualRequestIsKeptThroughEveryNode(t *testing.T) {
-	three(t, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
-		for _, node := range []string{"primary", "secondary", "witness"} {
-			q := request(node, 1)
-			if res, err := accept(t, c.Node(node), q, 3); err != nil || res.ID != q.ID {
-				t.Errorf("through %s: got %+v, %v, want the ID %s", node, res, err, q.ID)
 			}
 		}
 	})

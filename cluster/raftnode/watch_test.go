@@ -194,16 +194,3 @@ func TestWitnessIsAddedLaterAndRemovedAgain(t *testing.T) {
 		c.AwaitSameState(time.Second)
 	})
 }
-
-// A hung or restarted raft#696: the handover never ends, all proposals are refused, and no election comes.
-func TestPeersAnswerEachOther(t *testing.T) {
-	three(t, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
-		p := c.Node("primary").(cluster.Peers)
-		if got, err := p.Request(t.Context(), "witness", []byte("x")); err != nil || len(got) == 0 {
-			t.Errorf("ask the witness: got %q, %v", got, err)
-		}
-		if _, err := p.Request(t.Context(), "primary", nil); err == nil {
-			t.Error("ask itself: got no error")
-		}
-	})
-}

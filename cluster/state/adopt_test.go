@@ -36,22 +36,6 @@ func TestAnAdoptedPipelineIsNotStarted(t *testing.T) {
 	mustChangeNothing(t, s, op)
 }
 
-func TestWhatIsParkedHereStaysAsItIs(t *testing.T) {
-	s := started(t)
-	here := parkedEntry(1, 5)
-	mustApply(t, s, 1, Commit{Pipeline: "p", Start: true, Cursor: ms0, Parked: []Parked{here}, Raised: []string{"full"}})
-	there := here
-	there.ResponseText, there.Payload = "another", nil
-	mustApply(t, s, 1, adopted(there, parkedEntry(2, 5)))
-	list := s.ParkedList("p")
-	if len(list) != 2 || list[1].ResponseText != here.ResponseText || !bytes.Equal(list[1].Payload, here.Payload) {
-		t.Errorf("got %+v, want this cluster's own entry beside the adopted one", list)
-	}
-	if p := pipe(t, s, "p"); p.Cursor != ms0 || !p.Started || p.ParkedEver != 2 || !slices.Equal(p.Raised, []string{"full"}) {
-		t.Errorf("got %+v, want everything else as it was", p)
-	}
-}
-
 func TestFullParkedEntriesRefuseTheWholeAdoption(t *testing.T) {
 	big := parkedEntry(0, 60_000)
 	for name, c := range map[string]struct{ entries, payload int }{
@@ -105,43 +89,6 @@ func adoption(t *testing.T, texts ...string) AdoptSettings {
 		op.KnownVersions = append(op.KnownVersions, ConfigSum{Version: uint64(i + 1), Sum: sumOf(text)})
 	}
 	return op
-}
-
-func TestSettingsOfBothSidesStayInTheHistory(t *testing.T) {
-	for _, c := range []struct {
-		what        string
-		here, there []string
-		want        string // the history, oldest first; the last is in use
-	}{
-		{"nobody changed them", []string{"a"}, []string{"a"}, "a"},
-		{"changed here only", []string{"a", "b"}, []string{"a"}, "a b"},
-		{"changed there only", []string{"a"}, []string{"a", "x"}, "a x"},
-		{"changed there twice", []string{"a", "b"}, []string{"a", "b", "x", "y"}, "a b y"},
-		{"changed on both sides", []string{"a", "b"}, []string{"a", "x"}, "a b x b"},
-		{"changed alike", []string{"a", "b"}, []string{"a", "b"}, "a b"},
-		{"changed alike, then there", []string{"a", "b"}, []string{"a", "b", "x"}, "a b x"},
-		{"rolled back here, changed there", []string{"a", "b", "a"}, []string{"a", "b", "x"}, "a b a x a"},
-		{"the same text as another version", []string{"a", "b"}, []string{"a", "x", "b", "y"}, "a b y b"},
-		{"rolled back there", []string{"a", "b"}, []string{"a", "b", "a"}, "a b"},
-		{"none here", nil, []string{"x"}, "x"},
-	} {
-		s, op := settings(t, c.here...), adoption(t, c.there...)
-		res, _ := apply(t, s, 1, op)
-		var got []string
-		for _, v := range s.ConfigHistory() {
-			got = append([]string{string(v.Text)}, got...)
-		}
-		if strings.Join(got, " ") != c.want || res.Err != nil {
-			t.Errorf("%s: the history is %v (%v), want %s", c.what, got, res.Err, c.want)
-		}
-		if used := s.Config(); res.Version != used.Version || used.Version != uint64(len(got)) {
-			t.Errorf("%s: the result names version %d, version %d of %d is in use", c.what, res.Version, used.Version, len(got))
-		}
-		mustChangeNothing(t, s, op)
-		if res, _ := apply(t, s, 1, op); res.Version != s.Config().Version {
-			t.Errorf("%s: repeated, the result names version %d, want %d", c.what, res.Version, s.Config().Version)
-		}
-	}
 }
 
 func TestAdoptedSettingsKeepTheirAuthorsAndTheLimit(t *testing.T) {

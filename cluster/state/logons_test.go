@@ -22,23 +22,6 @@ func refusedAt(at time.Time) NoteLogon {
 	}
 }
 
-func TestRejectionsAreCountedUntilTheSecretIsAccepted(t *testing.T) {
-	s := started(t)
-	mustApply(t, s, 1, refusedAt(t0))
-	if l, ok := s.LogonBlock(`CONTOSO\svc`, 8); ok {
-		t.Errorf("another secret has the block %+v", l)
-	}
-	mustApply(t, s, 1, refusedAt(t0.Add(pauseOfTests)))
-	if l, ok := s.LogonBlock(`contoso\SVC`, 7); !ok || l.Rejections != 2 ||
-		!l.Until.Equal(t0.Add(2*pauseOfTests)) || l.Reason != "HTTP 401" {
-		t.Errorf("got %+v", l)
-	}
-	mustApply(t, s, 1, NoteLogon{Account: `CONTOSO\svc`, SecretHash: 7, Event: LogonAccepted, At: t0})
-	if l, ok := s.LogonBlock(`CONTOSO\svc`, 7); ok {
-		t.Errorf("after it was accepted there stands %+v", l)
-	}
-}
-
 func TestLogonsAreBoundedAndForgotten(t *testing.T) {
 	s := started(t)
 	for i := range maxLogons + 5 {

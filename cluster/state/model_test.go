@@ -60,7 +60,7 @@ func (m *model) apply(c Command) error {
 		if p := m.pipes[op.Pipeline]; p != nil {
 			rewinds = p.rewinds
 		}
-		if op.Rewinds != rewinds {
+		if op.Rewinds != rewinds { // a late commit would skip the alerts that the rewind is to deliver again
 			return ErrRewound
 		}
 		m.pipe(op.Pipeline).commit(op)
@@ -295,6 +295,9 @@ func checkHistory(t *testing.T, seed uint64, commands int) {
 		}
 		if res.ID != m.box.id {
 			t.Fatalf("command %d, %+v: done as %q, the model says %q", i, c, res.ID, m.box.id)
+		}
+		if _, adopts := c.Op.(AdoptSettings); adopts && res.Err == nil && res.Version != uint64(len(m.text)) {
+			t.Fatalf("command %d, %+v: names version %d, the model has %d", i, c, res.Version, len(m.text))
 		}
 		after := snapshotBytes(t, s)
 		if res.Err != nil && (!bytes.Equal(before, after) || len(parts) > 0) {

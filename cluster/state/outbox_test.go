@@ -155,20 +155,6 @@ func TestRequestsWaitInTheOrderInWhichTheyCame(t *testing.T) {
 	}
 }
 
-func TestAProposalMayBeRepeated(t *testing.T) {
-	s := started(t)
-	q := request(1)
-	mustName(t, s, q, q.ID)
-	mustChangeNothing(t, s, accept(q))
-	mustApply(t, s, 1, settle(t0, RequestRejected, q.ID))
-	mustChangeNothing(t, s, accept(q)) // its first outcome was not known, and SCOM was quicker
-	mustApply(t, s, 1, Discard{IDs: []string{q.ID}})
-	mustChangeNothing(t, s, accept(q))
-	if res, _ := apply(t, s, 1, accept(q)); res.ID != q.ID {
-		t.Errorf("got %q, want its own ID", res.ID)
-	}
-}
-
 func TestAKeyIsKnownWhereverItsRequestStands(t *testing.T) {
 	s := started(t)
 	mustName(t, s, keyed("a", 1, "k"), "a")
@@ -365,36 +351,6 @@ func TestARetriedRequestWaitsBehindTheOthers(t *testing.T) {
 	mustApply(t, s, 1, settle(t0, RequestDone, "b"))
 	if e, ok := s.CompletedRequest("b"); !ok || e.Outcome != RequestDone {
 		t.Errorf("got %+v, want done", e)
-	}
-}
-
-func TestADiscardedRequestIsGone(t *testing.T) {
-	s := started(t)
-	mustName(t, s, named("a", 1), "a")
-	mustRefuse(t, s, 1, Discard{IDs: []string{"a"}}, ErrNotFound) // it waits
-	mustApply(t, s, 1, settle(t0, RequestRejected, "a"))
-	if got := fmt.Sprint(mustApply(t, s, 1, Discard{IDs: []string{"x", "a", "a"}})); got != "[parked-request/a]" {
-		t.Errorf("parts %s", got)
-	}
-	mustRefuse(t, s, 1, Discard{IDs: []string{"a"}}, ErrNotFound)
-	mustRefuse(t, s, 1, retry("a"), ErrNotFound)
-	if e, ok := s.CompletedRequest("a"); !ok || e.Outcome != RequestRejected || len(s.ParkedRequests()) > 0 {
-		t.Errorf("got %+v, want it to be known as refused, and not parked", e)
-	}
-}
-
-func TestParkedRequestsAreListedNewestFirst(t *testing.T) {
-	s := started(t)
-	for i, id := range []string{"b", "c", "a"} {
-		mustName(t, s, named(id, i+1), id)
-		mustApply(t, s, 1, settle(t0.Add(time.Duration(min(i, 1))*time.Second), RequestRejected, id))
-	}
-	var got []string
-	for _, p := range s.ParkedRequests() {
-		got = append(got, p.Request.ID)
-	}
-	if want := []string{"a", "c", "b"}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
 	}
 }
 

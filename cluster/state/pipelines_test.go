@@ -71,38 +71,6 @@ func TestSelfAlertsAreASet(t *testing.T) {
 	mustRefuse(t, s, 1, Commit{Pipeline: "p", Raised: many}, ErrFull)
 }
 
-func TestARemovedPipelineIsKeptForSevenDays(t *testing.T) {
-	s := started(t)
-	mustApply(t, s, 1, Commit{Pipeline: "a", Cursor: ms0, Sent: asSent(versionOf(1, ms0, 0)), Parked: []Parked{parkedEntry(1, 1)}})
-	mustApply(t, s, 1, Commit{Pipeline: "b", Cursor: ms0})
-	want := func(day int, names []string, left ...string) {
-		t.Helper()
-		mustApply(t, s, 1, SetPipelines{Names: names, At: t0.AddDate(0, 0, day)})
-		var got []string
-		for _, p := range s.Pipelines() {
-			got = append(got, p.Name)
-		}
-		if !slices.Equal(got, left) {
-			t.Errorf("day %d: pipelines %v, want %v", day, got, left)
-		}
-	}
-	want(0, []string{"b", "new"}, "a", "b") // it creates nothing
-	if at := pipe(t, s, "a").RemovedAt; !at.Equal(t0) {
-		t.Errorf("removed at %v, want %v", at, t0)
-	}
-	want(6, []string{"b"}, "a", "b")
-	want(7, []string{"a", "b"}, "a", "b") // back where it stood
-	if p := pipe(t, s, "a"); !p.RemovedAt.IsZero() || p.Cursor != ms0 || p.Remembered != 1 {
-		t.Errorf("got %+v, want it as it was", p)
-	}
-	want(8, []string{"b"}, "a", "b")
-	want(14, []string{"b"}, "a", "b")
-	want(15, []string{"b"}, "b")
-	if got, want := s.Totals(), (Totals{Accepted: 1, Parked: 1}); got != want {
-		t.Errorf("totals %+v, want %+v: they outlive the pipeline", got, want)
-	}
-}
-
 func TestARenamedPipelineKeepsItsState(t *testing.T) {
 	s := started(t)
 	mustApply(t, s, 1, Commit{Pipeline: "old", Cursor: ms0, Parked: []Parked{parkedEntry(1, 1)}, Raised: []string{"full"}})

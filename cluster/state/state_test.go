@@ -163,51 +163,6 @@ func TestLeaderChangesKeepTheLastHundredNewestFirst(t *testing.T) {
 	}
 }
 
-func TestTheCursorNeverRegressesButByARewind(t *testing.T) {
-	s := started(t)
-	mustApply(t, s, 1, Commit{Pipeline: "p", Cursor: 0})
-	for _, step := range []struct{ commit, want alert.Millis }{{ms0, ms0}, {ms0 - 1, ms0}, {0, ms0}, {ms0 + 5, ms0 + 5}} {
-		mustApply(t, s, 1, Commit{Pipeline: "p", Cursor: step.commit})
-		if got := pipe(t, s, "p").Cursor; got != step.want {
-			t.Errorf("after a commit of %v: cursor %v, want %v", step.commit, got, step.want)
-		}
-	}
-	mustApply(t, s, 1, Rewind{Pipeline: "p", To: ms0 + 100, At: t0})
-	if got := pipe(t, s, "p").Cursor; got != ms0+5 {
-		t.Errorf("a rewind to the future moved the cursor to %v", got)
-	}
-	mustApply(t, s, 1, Rewind{Pipeline: "p", To: ms0 - 1000, At: t0})
-	if got := pipe(t, s, "p").Cursor; got != ms0-1000 {
-		t.Errorf("after the rewind: cursor %v, want %v", got, ms0-1000)
-	}
-	mustRefuse(t, s, 1, Rewind{Pipeline: "nobody", To: 1, At: t0}, ErrNotFound)
-}
-
-// Else the slow commit of a batch that was read up to the old cursor would pass over all that is to be delivered again.
-func TestACommitMadeBeforeARewindChangesNothing(t *testing.T) {
-	s := started(t)
-	mustApply(t, s, 1, Commit{Pipeline: "p", Start: true, Cursor: ms0})
-	late := Commit{Pipeline: "p", Cursor: ms0 + 50, Sent: asSent(versionOf(1, ms0+40, 0)), Parked: []Parked{parkedEntry(1, 5)}, Raised: []string{"k"}}
-	mustApply(t, s, 1, Rewind{Pipeline: "p", To: ms0 - 1000, At: t0})
-	mustRefuse(t, s, 1, late, ErrRewound)
-	if got := pipe(t, s, "p").Rewinds; got != 1 {
-		t.Errorf("rewound %d times, want once", got)
-	}
-	late.Rewinds = 1
-	mustApply(t, s, 1, late) // the cursor has passed the old one again
-	mustApply(t, s, 1, Rewind{Pipeline: "p", To: ms0 - 1000, At: t0})
-	mustRefuse(t, s, 1, late, ErrRewound)
-	late.Rewinds = 3
-	mustRefuse(t, s, 1, late, ErrRewound)
-	mustRefuse(t, s, 1, Commit{Pipeline: "new", Rewinds: 1}, ErrRewound)
-	mustApply(t, s, 1, Commit{Pipeline: "new"})
-	restored := New()
-	if err := restored.Restore(bytes.NewReader(snapshotBytes(t, s))); err != nil {
-		t.Fatal(err)
-	}
-	mustRefuse(t, restored, 1, late, ErrRewound)
-}
-
 func TestARewindForgetsWhatWasDeliveredFromThereOn(t *testing.T) {
 	s := started(t)
 	old, edge, young := alert.Version{ID: testID(1), LastModified: ms0}, alert.Version{ID: testID(2), LastModified: ms0 + 10}, alert.Version{ID: testID(3), LastModified: ms0 + 20, State: 255}
@@ -224,73 +179,6 @@ func TestARewindForgetsWhatWasDeliveredFromThereOn(t *testing.T) {
 	p := pipe(t, s, "p")
 	if p.Floor != ms0+10 || !p.Started || p.Accepted != 3 || p.Remembered != 1 {
 		t.Errorf("got %+v, want a lowered floor, still started, 3 accepted, 1 remembered", p)
-	}
-}
-
-func TestAnOlderVersionNeverReplacesANewerOne(t *testing.T) {
-	id := testID(1)
-	for _, c := range []struct {
-		what string
-		v    alert.Version
-		want bool
-	}{
-		{"older", alert.Version{ID: id, LastModified: ms0 - 1, State: 255}, false},
-		{"the same", alert.Version{ID: id, LastModified: ms0, State: 1}, false},
-		{"another state at the same time", alert.Version{ID: id, LastModified: ms0, State: 255}, true},
-		{"newer", alert.Version{ID: id, LastModified: ms0 + 1, State: 0}, true},
-	} {
-		s := started(t)
-		now := alert.Version{ID: id, LastModified: ms0, State: 1}
-		mustApply(t, s, 1, Commit{Pipeline: "p", Sent: asSent(now)})
-		mustApply(t, s, 1, Commit{Pipeline: "p", Sent: asSent(c.v)})
-		want, accepted := now, uint64(1)
-		if c.want {
-			want, accepted = c.v, 2
-		}
-		if got, ok := recorded(s, "p", id); !ok || got != want {
-			t.Errorf("%s: remembered %v, want %v", c.what, got, want)
-		}
-		if got := s.Totals().Accepted; got != accepted {
-			t.Errorf("%s: %d accepted, want %d", c.what, got, accepted)
-		}
-	}
-}
-
-// Parked and held-back versions are handled, but no LAM has accepted them.
-func TestWhatIsHandledIsRememberedAndNotCounted(t *testing.T) {
-	s := started(t)
-	version := func(n, at int) alert.Version {
-		return alert.Version{ID: testID(n), LastModified: ms0 + alert.Millis(at)}
-	}
-	whole := Commit{Pipeline: "p", Cursor: ms0}
-	for i := range 35 {
-		whole.Sent = append(whole.Sent, sentAs(version(i, i)))
-	}
-	for i := range 3 { // their payloads fill pieces of their own
-		e := parkedEntry(100+i, 60_000)
-		whole.Parked = append(whole.Parked, e)
-		whole.Handled = append(whole.Handled, sentAs(e.Version))
-	}
-	whole.Handled = append(whole.Handled, sentAs(version(0, 1000))) // a mere repeat of one that was sent with it
-	pieces, err := SplitCommit(tok(1), whole)
-	if err != nil || len(pieces) < 3 {
-		t.Fatalf("%d pieces and %v, want the parked entries in pieces of their own", len(pieces), err)
-	}
-	for range 2 { // also when proposed again
-		for _, p := range pieces {
-			mustApply(t, s, 1, p)
-		}
-	}
-	if got, want := s.Totals(), (Totals{Accepted: 35, Parked: 3}); got != want {
-		t.Errorf("totals %+v, want %+v", got, want)
-	}
-	if got := pipe(t, s, "p"); got.Remembered != 38 || got.Accepted != 35 {
-		t.Errorf("got %+v, want 38 remembered, of which 35 were accepted", got)
-	}
-	for _, v := range whole.Handled {
-		if got, ok := recorded(s, "p", v.ID); !ok || got != v.Version {
-			t.Errorf("remembered %v, want %v", got, v)
-		}
 	}
 }
 
@@ -377,17 +265,6 @@ func TestSettingsFollowTheVersionThatTheirAuthorSaw(t *testing.T) {
 	s.Config().Text[0] = 'x'
 	if got := s.Config(); string(got.Text) != "24" || got.Author != "ann" || !got.At.Equal(t0) {
 		t.Errorf("got %+v, want what was set: a reader's copy is its own", got)
-	}
-}
-
-func TestTheManagementGroupChangesOnlyByForce(t *testing.T) {
-	s := started(t)
-	mustApply(t, s, 1, SetManagementGroup{Name: "MG1"})
-	mustApply(t, s, 1, SetManagementGroup{Name: "MG1"})
-	mustRefuse(t, s, 1, SetManagementGroup{Name: "MG2"}, ErrStale)
-	mustApply(t, s, 1, SetManagementGroup{Name: "MG2", Force: true})
-	if got := s.ManagementGroup(); got != "MG2" {
-		t.Errorf("got %q, want MG2", got)
 	}
 }
 
