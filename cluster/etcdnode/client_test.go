@@ -31,9 +31,7 @@ func TestAnEtcdThatIsAwayIsTriedEachSecond(t *testing.T) {
 			return nil, syscall.ECONNREFUSED
 		}
 		conn, err := grpc.NewClient("passthrough:///etcd", redialOption(), grpc.WithContextDialer(refused), grpc.WithTransportCredentials(insecure.NewCredentials()))
-		if err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, err)
 		defer conn.Close()
 		for end := time.Now().Add(10 * time.Minute); time.Now().Before(end); synctest.Sleep(pollInterval) { // as calls do
 			conn.Connect()

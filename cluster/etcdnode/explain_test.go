@@ -57,9 +57,7 @@ func started(t *testing.T, cfg Config, what string, cond func(n *Node, log strin
 	t.Helper()
 	log := &logbuf.Buffer{}
 	n, err := Open(cfg, hclog.New(&hclog.LoggerOptions{Level: hclog.Warn, Output: log}), prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan struct{})
 	go func() {
@@ -227,13 +225,9 @@ func TestARenewedClientCertificateIsUsedByAnOpenClient(t *testing.T) {
 	ca := etcdrig.NewAuthority(t, "The Company's CA")
 	cert, key := ca.IssueUntil("node", time.Now().Add(-time.Minute))
 	cfg, err := FileTLS(ca.CAFile, cert, key)()
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	own, err := tls.LoadX509KeyPair(ca.Issue("etcd"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	server := httptest.NewUnstartedServer(http.NotFoundHandler())
 	server.TLS = &tls.Config{Certificates: []tls.Certificate{own}, ClientCAs: cfg.RootCAs, ClientAuth: tls.RequireAndVerifyClientCert}
 	server.StartTLS()
@@ -241,9 +235,7 @@ func TestARenewedClientCertificateIsUsedByAnOpenClient(t *testing.T) {
 	ca.Issue("node")
 	req := httptest.NewRequestWithContext(t.Context(), http.MethodGet, server.URL, nil)
 	res, err := (&http.Transport{TLSClientConfig: cfg}).RoundTrip(req)
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	res.Body.Close()
 }
 

@@ -23,8 +23,14 @@ import (
 // overFake runs f on a pair over the fake, in a bubble, once the Primary leads.
 func overFake(t *testing.T, f func(t *testing.T, r *rig, c *clustertest.Cluster)) {
 	t.Helper()
+	overFakeWithTTL(t, 5*time.Second, f)
+}
+
+func overFakeWithTTL(t *testing.T, ttl time.Duration, f func(t *testing.T, r *rig, c *clustertest.Cluster)) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, clustertest.Pair)
+		r.ttl = map[string]time.Duration{"primary": ttl, "secondary": ttl}
 		c := clustertest.NewWithBackend(t, clustertest.Pair, r)
 		c.Start()
 		c.AwaitLeader(time.Minute)
@@ -66,6 +72,21 @@ func holds(t *testing.T, c *clustertest.Cluster, n int) {
 			t.Errorf("%s remembers %d of %d sent alerts, and counts %d", id, p.Remembered, n, p.Accepted)
 		}
 	}
+}
+
+// restartBoth crashes and starts both nodes, which then know only what etcd holds.
+func restartBoth(c *clustertest.Cluster) {
+	c.Crash("primary")
+	c.Crash("secondary")
+	c.Start()
+	c.AwaitLeader(time.Minute)
+}
+
+func awaitEpochAfter(c *clustertest.Cluster, number uint64) {
+	c.Eventually(time.Minute, "a new epoch", func() bool {
+		v := c.Node("primary").View()
+		return v.Leader != "" && v.Token.Epoch.Number > number
+	})
 }
 
 // The lead of a node that hears nothing of etcd any more ends before the lease could be given away; the watch of clustertest holds the
@@ -167,11 +188,7 @@ func TestWhatIsChangedByHandIsPutBack(t *testing.T) {
 		if v := c.Node("primary").View(); v.Notice != "" {
 			t.Errorf("after %v it still says %q", externalChangeNoticeAge, v.Notice)
 		}
-		for _, id := range []string{"primary", "secondary"} { // what etcd holds is complete
-			c.Crash(id)
-		}
-		c.Start()
-		c.AwaitLeader(time.Minute)
+		restartBoth(c) // what etcd holds is complete
 		holds(t, c, 300)
 		for _, id := range []string{"primary", "secondary"} {
 			if v := c.Node(id).View(); v.Alarm != "" || v.State.Config().Version != 1 {
@@ -225,9 +242,7 @@ func TestALeaderThatReadsEverythingAgainLearnsOfRequests(t *testing.T) {
 		c.AwaitSameState(time.Minute)
 		must(t, c.Node("primary"), state.Settle{Results: []state.RequestResult{{ID: q.ID, Outcome: state.RequestDone}}, At: time.Now().UTC()})
 		holds(t, c, 10)
-		if n, _, _ := c.Node("secondary").View().State.OutboxInfo(); n != 0 {
-			t.Errorf("%d requests wait", n)
-		}
+		wantPendingCount(t, c.Node("secondary"), 0)
 	})
 }
 
@@ -267,11 +282,7 @@ func TestDeltasAreFolded(t *testing.T) {
 			At:            time.Now(),
 		})
 		c.AwaitSameState(time.Minute)
-		for _, id := range []string{"primary", "secondary"} {
-			c.Crash(id)
-		}
-		c.Start()
-		c.AwaitLeader(time.Minute)
+		restartBoth(c)
 		c.AwaitSameState(time.Minute)
 		if p, _ := c.Node("primary").View().State.Pipeline("alerts/prod"); p.Remembered != 500 || p.Cursor != 1500 {
 			t.Errorf("after a rewind and a new name: got %+v", p)
@@ -281,33 +292,22 @@ func TestDeltasAreFolded(t *testing.T) {
 
 func TestCloseRequestsAreTakenByAnyNodeWithoutALeader(t *testing.T) {
 	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
-		accept := func(i int) state.Accept {
-			return state.Accept{
-				MaxEntries: 100,
-				MaxBytes:   1 << 20,
-				Request:    state.CloseRequest{ID: fmt.Sprintf("%016x", i), Alert: alert.ID{byte(i + 1)}, State: 255, Node: "secondary", At: time.Now().UTC()},
-			}
-		}
 		c.Crash("primary")
-		for i := range 5 { // the lease of the last leader is not over yet
-			if id := must(t, c.Node("secondary"), accept(i)).ID; id != fmt.Sprintf("%016x", i) {
+		for i := 1; i <= 5; i++ { // the lease of the last leader is not over yet
+			if id := acceptClose(t, c.Node("secondary"), i); id != fmt.Sprintf("%016x", i) {
 				t.Errorf("request %d is done as %s", i, id)
 			}
 		}
 		c.Start("primary")
 		c.AwaitLeader(time.Minute)
-		if n, _, _ := c.Node("primary").View().State.OutboxInfo(); n != 5 {
-			t.Errorf("%d requests wait, want 5", n)
-		}
+		wantPendingCount(t, c.Node("primary"), 5)
 		var all []state.RequestResult
-		for i := range 5 {
+		for i := 1; i <= 5; i++ {
 			all = append(all, state.RequestResult{ID: fmt.Sprintf("%016x", i), Outcome: state.RequestDone})
 		}
 		must(t, c.Node("primary"), state.Settle{Results: all, At: time.Now()})
 		c.AwaitSameState(time.Minute)
-		if n, _, _ := c.Node("secondary").View().State.OutboxInfo(); n != 0 {
-			t.Errorf("%d requests wait, want none", n)
-		}
+		wantPendingCount(t, c.Node("secondary"), 0)
 	})
 }
 
@@ -318,9 +318,7 @@ func TestAnotherClustersPrefixIsRefused(t *testing.T) {
 		})
 		other.etcd = r.etcd
 		n, err := other.Open("primary")
-		if err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, err)
 		defer n.Close()
 		synctest.Sleep(5 * time.Second)
 		if v := n.View(); !strings.Contains(v.Alarm, "belong to another cluster") || v.State.ClusterID() != "" {
@@ -353,9 +351,7 @@ func TestForwardedProposalThatRunsOutOfTimeMayBeTriedAgain(t *testing.T) {
 	overFake(t, func(t *testing.T, _ *rig, c *clustertest.Cluster) {
 		n := c.Node(c.AwaitLeader(time.Minute)).(*Node)
 		data, err := state.Encode(state.Command{Op: sent(1)})
-		if err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, err)
 		tried := 0
 		for range 100 { // whether it is queued at the last moment is chance
 			switch got := n.handleRequest(n.greeting(), peer.Request{Op: peer.OpPropose, Command: data}).Fault; got {

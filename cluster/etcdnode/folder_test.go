@@ -27,9 +27,7 @@ func TestADiskThatHangsEndsItsNodeAlone(t *testing.T) {
 		}
 		c.Eventually(10*time.Second, "the other node leads", func() bool { return c.Node("primary").View().Leading })
 		must(t, c.Node("primary"), sent(5))
-		if err := c.AwaitExit("secondary", 10*time.Second); err == nil || !strings.Contains(err.Error(), "etcd.json: the disk has not responded within 5s") {
-			t.Errorf("the node with the disk that hangs ended with %v", err)
-		}
+		wantErr(t, c.AwaitExit("secondary", 10*time.Second), "etcd.json: the disk has not responded within 5s")
 		r.disks["secondary"].set(nil, false)
 		c.Start("secondary")
 		holds(t, c, 6)

@@ -13,24 +13,10 @@ import (
 	"scomconnector/cluster/clustertest"
 )
 
-// patient runs f on a pair over the fake whose leases last for 20 seconds.
-func patient(t *testing.T, f func(t *testing.T, r *rig, c *clustertest.Cluster)) {
-	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, clustertest.Pair)
-		r.ttl = map[string]time.Duration{"primary": 20 * time.Second, "secondary": 20 * time.Second}
-		c := clustertest.NewWithBackend(t, clustertest.Pair, r)
-		c.Start()
-		c.AwaitLeader(time.Minute)
-		c.AwaitVoters(2, time.Minute)
-		f(t, r, c)
-	})
-}
-
 // A leader that cannot learn whether it has given its key away stops working: the other node may
 // lead. The watch of clustertest compares the two leads.
 func TestAHandoverOfUnknownOutcomeEndsTheTerm(t *testing.T) {
-	patient(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
+	overFakeWithTTL(t, 20*time.Second, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 		r.etcd.change(func() { r.etcd.lose, r.etcd.deafen = 1, true })
 		handing := make(chan error, 1)
 		go func() { handing <- c.Node("primary").Transfer(t.Context(), "secondary", reasonOfTest) }()
@@ -48,7 +34,7 @@ func TestAHandoverOfUnknownOutcomeEndsTheTerm(t *testing.T) {
 
 // The same holds for a leader whose caller no longer waits.
 func TestAHandoverOutlastsItsCaller(t *testing.T) {
-	patient(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
+	overFakeWithTTL(t, 20*time.Second, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 		r.etcd.change(func() { r.etcd.slow, r.etcd.lose, r.etcd.deafen = time.Second, 1, true })
 		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 		defer cancel()
@@ -83,7 +69,7 @@ func TestAHandoverEndsWhenAnotherNodeLeads(t *testing.T) {
 
 // One that has not begun within its time is withdrawn, and the leader goes on.
 func TestAHandoverThatHasToWaitTooLongIsWithdrawn(t *testing.T) {
-	patient(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
+	overFakeWithTTL(t, 20*time.Second, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 		r.etcd.change(func() { r.etcd.slow = 3 * time.Second })
 		leader := c.Node("primary").(*Node)
 		var before sync.WaitGroup

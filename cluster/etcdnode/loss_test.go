@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"scomconnector/cluster/clustertest"
-	"scomconnector/cluster/state"
-	"scomconnector/poller/alert"
 )
 
 var bothNodes = []string{"primary", "secondary"}
@@ -27,15 +25,7 @@ func (r *rig) kill(c *clustertest.Cluster, ids ...string) {
 
 func acceptOne(t *testing.T, c *clustertest.Cluster) {
 	t.Helper()
-	must(t, c.Node("secondary"), state.Accept{
-		MaxEntries: 100, MaxBytes: 1 << 20, Request: state.CloseRequest{
-			ID:    "0000000000000001",
-			Alert: alert.ID{9},
-			State: 255,
-			Node:  "secondary",
-			At:    time.Now().UTC(),
-		},
-	})
+	must(t, c.Node("secondary"), closeOfOneAlert("0000000000000001"))
 }
 
 // Nodes that were killed have no copy to write back. All that they can do is to say so.

@@ -79,9 +79,7 @@ func withLeadersKey(t *testing.T, members ...*server) (c *client, lease int64) {
 	c = newClient(cfg, hclog.NewNullLogger())
 	t.Cleanup(func() { c.Close() }) //nolint:errcheck // the test is over
 	lease, _, err := c.Grant(t.Context(), 30*time.Second)
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	if _, err := c.Txn(t.Context(), nil, []txnOp{{kind: opPut, key: keyLeader, lease: lease}}, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -148,9 +146,7 @@ func TestASilentMemberBehindOneAddressIsLeft(t *testing.T) {
 		_, err := c.Txn(t.Context(), nil, []txnOp{get(keyLeader)}, nil)
 		return err
 	}
-	if err := read(); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, read())
 	for c.Endpoints()[0].Version == "" { // it is about to be asked
 		time.Sleep(time.Millisecond)
 	}

@@ -32,23 +32,17 @@ func TestWhatWasImportedIsExportedToTheByte(t *testing.T) {
 	if _, err := Export(t.Context(), cfg, log); err == nil || !strings.Contains(err.Error(), "hold no cluster") {
 		t.Errorf("nothing there: got %v", err)
 	}
-	if err := Import(t.Context(), cfg, log, st, second, nil); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, Import(t.Context(), cfg, log, st, second, nil))
 	f.hand(put(dirRetired+"machine", []byte("{}"))) // no part of the state, and no sign of a newer release
 	c, err := Export(t.Context(), cfg, log)
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	if c.Epoch != second || len(c.Warnings) > 0 {
 		t.Errorf("got epoch %v, doubts %v", c.Epoch, c.Warnings)
 	}
 	if !bytes.Equal(clustertest.SnapshotBytes(t, c.State), clustertest.SnapshotBytes(t, st)) {
 		t.Error("what came back is another state")
 	}
-	if err := Import(t.Context(), cfg, log, st, second, nil); err == nil || !strings.Contains(err.Error(), "already hold a cluster") {
-		t.Errorf("over it: got %v", err)
-	}
+	wantErr(t, Import(t.Context(), cfg, log, st, second, nil), "already hold a cluster")
 	other := cfg
 	other.Members = clustertest.Shape{{NodeID: "primary", Role: cfg.Role, ClusterAddress: "elsewhere:8086"}}
 	if _, err := Export(t.Context(), other, log); err == nil || !strings.Contains(err.Error(), "another cluster") {
@@ -86,17 +80,13 @@ func TestImportCutShortLeavesNoCluster(t *testing.T) {
 			}
 			f.hand(remove(keyLeader)) // its lease has ended
 			fewer, err := st.Clone()
-			if err != nil {
-				t.Fatal(err)
-			}
+			requireNoError(t, err)
 			fewer.Install(state.Stored{Part: state.Part{Kind: state.PartOutbox, Request: st.Outbox(1)[0].ID}}) //nolint:errcheck // it only removes
 			if err := Import(t.Context(), cfg, log, fewer, second, nil); err != nil {
 				t.Fatalf("again after transaction %d: %v", cut, err)
 			}
 			c, err := Export(t.Context(), cfg, log)
-			if err != nil {
-				t.Fatal(err)
-			}
+			requireNoError(t, err)
 			if !bytes.Equal(clustertest.SnapshotBytes(t, c.State), clustertest.SnapshotBytes(t, fewer)) {
 				t.Fatalf("again after transaction %d: another state", cut)
 			}

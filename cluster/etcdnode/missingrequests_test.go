@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/cluster/clustertest"
@@ -162,7 +163,8 @@ func TestACloseAtANodeThatIsBehindFollowsAReopening(t *testing.T) {
 		reopening.Request.State = 0
 		must(t, c.Node("primary"), reopening)
 		must(t, c.Node("secondary"), closeOfOneAlert("0000000000000003"))
-		wantPendingCount(t, c, 3)
+		synctest.Sleep(time.Second)
+		wantPendingCount(t, c.Node("primary"), 3)
 	})
 }
 
@@ -173,14 +175,14 @@ func TestAnEqualCloseIsKeptAtEveryNode(t *testing.T) {
 			must(t, c.Node(node), closeOfOneAlert(ids[i]))
 			c.AwaitSameState(time.Minute)
 		}
-		wantPendingCount(t, c, len(ids))
+		synctest.Sleep(time.Second)
+		wantPendingCount(t, c.Node("primary"), len(ids))
 	})
 }
 
-func wantPendingCount(t *testing.T, c *clustertest.Cluster, want int) {
+func wantPendingCount(t *testing.T, n clustertest.Node, want int) {
 	t.Helper()
-	time.Sleep(time.Second)
-	if got, _, _ := c.Node("primary").View().State.OutboxInfo(); got != want {
+	if got, _, _ := n.View().State.OutboxInfo(); got != want {
 		t.Errorf("%d requests are pending, want %d", got, want)
 	}
 }

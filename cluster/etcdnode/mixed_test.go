@@ -17,14 +17,10 @@ func TestRaftNodeAndEtcdNodeRefuseEachOther(t *testing.T) {
 		r, b := newRig(t, clustertest.Pair), clustertest.NewMemory(clustertest.Pair)
 		b.Net = r.net
 		ours, err := r.Open("primary")
-		if err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, err)
 		defer ours.Close()
 		theirs, err := b.Open("secondary")
-		if err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, err)
 		defer theirs.Close()
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan error, 1)

@@ -76,12 +76,7 @@ func TestALookAtTheLeaseThatIsOldSaysNothing(t *testing.T) {
 		synctest.Sleep(600 * time.Millisecond) // the leader has renewed its lease, and the other one not looked at it
 		r.etcd.setCut("secondary", true)
 		r.etcd.revokeLeaders()
-		terms := len(c.Leads())
-		c.Eventually(time.Minute, "another one leads", func() bool { return len(c.Leads()) > terms })
-		leads := c.Leads()
-		if old, now := leads[len(leads)-2], leads[len(leads)-1]; !old.Ended.Before(now.Began) {
-			t.Errorf("the old leader stopped at %v, and the next one began at %v", old.Ended, now.Began)
-		}
+		awaitSuccession(t, c)
 		r.etcd.setCut("secondary", false)
 		c.AwaitVoters(2, time.Minute)
 	})
@@ -98,13 +93,19 @@ func TestWhoFindsNoLeaderWaitsForTheLeadersTTL(t *testing.T) {
 		awaitLook(c, "primary")
 		r.etcd.setCut("secondary", true)
 		r.etcd.hand(remove(keyLeader))
-		terms := len(c.Leads())
-		c.Eventually(time.Minute, "another one leads", func() bool { return len(c.Leads()) > terms })
-		leads := c.Leads()
-		if old, now := leads[len(leads)-2], leads[len(leads)-1]; !old.Ended.Before(now.Began) {
-			t.Errorf("the old leader stopped at %v, and the next one began at %v", old.Ended, now.Began)
-		}
+		awaitSuccession(t, c)
 	})
+}
+
+// awaitSuccession waits for the next lead, which must begin after the last one has ended.
+func awaitSuccession(t *testing.T, c *clustertest.Cluster) {
+	t.Helper()
+	terms := len(c.Leads())
+	c.Eventually(time.Minute, "another one leads", func() bool { return len(c.Leads()) > terms })
+	leads := c.Leads()
+	if old, now := leads[len(leads)-2], leads[len(leads)-1]; !old.Ended.Before(now.Began) {
+		t.Errorf("the old leader stopped at %v, and the next one began at %v", old.Ended, now.Began)
+	}
 }
 
 // awaitLook waits until the node has just looked at the leader's lease.
@@ -121,9 +122,7 @@ func awaitLook(c *clustertest.Cluster, id string) {
 
 func handed(t *testing.T, c *clustertest.Cluster, to string) {
 	t.Helper()
-	if err := c.Node(to).Transfer(t.Context(), to, reasonOfTest); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, c.Node(to).Transfer(t.Context(), to, reasonOfTest))
 }
 
 // Where it is certain that nobody leads, nobody waits for that.
@@ -160,9 +159,7 @@ func TestFirstStartAfterAMoveDoesNotWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, clustertest.One)
 		cfg := bystanders(t, r.etcd)
-		if err := Import(t.Context(), cfg, r.log, clustertest.FilledState(t), second, nil); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, Import(t.Context(), cfg, r.log, clustertest.FilledState(t), second, nil))
 		r.net = pipenet.New()
 		c := clustertest.NewWithBackend(t, clustertest.One, r)
 		began := time.Now()
@@ -178,24 +175,18 @@ func TestADataFolderIsOneProcesss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, clustertest.One)
 		first, err := r.Open("primary")
-		if err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, err)
 		r.net = pipenet.New()
 		_, err = r.Open("primary")
 		if err == nil || err.Error() != "the data folder "+filepath.Join(r.dir, "primary")+" is in use by another process: is scomconnector already running?" {
 			t.Errorf("a second one: got %v", err)
 		}
-		if err := first.Close(); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, first.Close())
 		again, err := r.Open("primary")
 		if err != nil {
 			t.Fatalf("after the first has ended: %v", err)
 		}
-		if err := again.Close(); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, again.Close())
 	})
 }
 
@@ -221,9 +212,7 @@ func TestANodeDoesNotTakeItsLastProcessForALeader(t *testing.T) {
 func TestAClonedNodeIsTold(t *testing.T) {
 	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 		lease, _, err := r.etcd.client("clone").Grant(t.Context(), time.Hour)
-		if err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, err)
 		r.etcd.revokeLeaders()
 		r.etcd.hand(txnOp{kind: opPut, key: keyLeader, value: encodeJSON(leaderValue{Node: "primary", Process: "another", TTL: 5}), lease: lease})
 		for _, id := range []string{"primary", "secondary"} {

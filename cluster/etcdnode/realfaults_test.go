@@ -165,9 +165,7 @@ func TestRealLeaderLosesItsLease(t *testing.T) {
 					if deaf {
 						w.Isolate("primary")
 					}
-					if err := do(w); err != nil {
-						t.Fatal(err)
-					}
+					requireNoError(t, do(w))
 					w.newTerm(terms)
 					w.Heal("primary")
 				})
@@ -247,10 +245,7 @@ func TestRealBackupRestoredUnderItsLeader(t *testing.T) {
 		m.Restore(file)
 		m.Start()
 		w.etcd.AwaitReady()
-		w.Eventually(time.Minute, "a new epoch", func() bool {
-			v := w.Node("primary").View()
-			return v.Leader != "" && v.Token.Epoch.Number > before.Epoch.Number
-		})
+		awaitEpochAfter(w.Cluster, before.Epoch.Number)
 	})
 }
 
@@ -317,9 +312,7 @@ func realEtcdThatIsFull(t *testing.T, v etcdrig.Version) {
 	w.AwaitLeader(time.Minute)
 	all(t, w, 0, 5)
 	cl, err := clientv3.New(clientv3.Config{Endpoints: e.URLs()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	defer cl.Close()
 	// The last value outlives the compaction, and later writes copy its page. A busy etcd frees the copies late, so many must fit the quota.
 	for err == nil {

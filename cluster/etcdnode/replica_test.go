@@ -30,9 +30,7 @@ func TestAFullOutboxIsReadAtOnce(t *testing.T) {
 	slices.SortFunc(items, func(a, b keyValue) int { return strings.Compare(a.Key, b.Key) })
 	began := time.Now()
 	r := newReplica()
-	if err := r.load(requests+1, items); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, r.load(requests+1, items))
 	if took := time.Since(began); took > 2*time.Minute { // in the order of the keys 5,000 took 10 s, and four times that for twice as many
 		t.Errorf("it took %v", took)
 	}

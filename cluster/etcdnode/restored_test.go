@@ -8,7 +8,6 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/state"
-	"scomconnector/poller/alert"
 )
 
 func TestAnEtcdThatHasLostEverythingGetsItBack(t *testing.T) {
@@ -74,15 +73,7 @@ func TestAnEtcdRestoredFromABackupGetsWhatIsNewer(t *testing.T) {
 				restore := r.etcd.backup()
 				all(t, c, 50, 100)
 				must(t, c.Node("primary"), state.SetConfig{Text: []byte("{}"), Author: "alice", At: time.Now().UTC()})
-				accepted := must(t, c.Node("secondary"), state.Accept{
-					MaxEntries: 100, MaxBytes: 1 << 20, Request: state.CloseRequest{
-						ID:    "0000000000000001",
-						Alert: alert.ID{9},
-						State: 255,
-						Node:  "secondary",
-						At:    time.Now().UTC(),
-					},
-				})
+				accepted := must(t, c.Node("secondary"), closeOfOneAlert("0000000000000001"))
 				before := c.Node("primary").View().Token
 				restored(t, r, c, restore)
 				c.Eventually(time.Minute, "a new epoch", func() bool {
@@ -113,15 +104,7 @@ func TestARequestThatABackupLacksIsWrittenBack(t *testing.T) {
 	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 		all(t, c, 0, 50)
 		restore := r.etcd.backup()
-		accepted := must(t, c.Node("secondary"), state.Accept{
-			MaxEntries: 100, MaxBytes: 1 << 20, Request: state.CloseRequest{
-				ID:    "0000000000000001",
-				Alert: alert.ID{9},
-				State: 255,
-				Node:  "secondary",
-				At:    time.Now().UTC(),
-			},
-		})
+		accepted := must(t, c.Node("secondary"), closeOfOneAlert("0000000000000001"))
 		c.AwaitSameState(time.Minute)
 		restore()
 		r.etcd.bump()
@@ -157,9 +140,8 @@ func TestWhoWasBehindARestoreTakesInWhatIsWrittenBack(t *testing.T) {
 // Nodes that start on an etcd without their keys do not create a new cluster by themselves.
 func TestNodesDoNotBeginAnewWhereTheirKeysAreGone(t *testing.T) {
 	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
-		for _, id := range []string{"primary", "secondary"} {
-			c.Crash(id)
-		}
+		c.Crash("primary")
+		c.Crash("secondary")
 		r.etcd.wipe()
 		c.Start()
 		synctest.Sleep(time.Minute)
@@ -221,9 +203,7 @@ func TestARequestFromAnEarlierHistoryLeavesTheLeaderAlone(t *testing.T) {
 		if key().Create != before.Create {
 			t.Fatal("its key has another revision: this tests nothing")
 		}
-		if err := c.Node("primary").(*Node).deleteLeaderKey(t.Context(), before.Lease); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, c.Node("primary").(*Node).deleteLeaderKey(t.Context(), before.Lease))
 		if key().Lease == 0 {
 			t.Error("the key of the new leader is gone")
 		}
@@ -241,10 +221,7 @@ func TestAnIdleLeaderWithALateWatchNoticesARestore(t *testing.T) {
 		before := c.Node("primary").View().Token.Epoch.Number
 		restore()
 		r.etcd.change(func() { r.etcd.blind["primary"] = false })
-		c.Eventually(time.Minute, "a new epoch", func() bool {
-			v := c.Node("primary").View()
-			return v.Leader != "" && v.Token.Epoch.Number > before
-		})
+		awaitEpochAfter(c, before)
 		holds(t, c, 10)
 	})
 }
@@ -275,9 +252,7 @@ func TestACommitAtAReusedRevisionRevealsARestore(t *testing.T) {
 		c.Start()
 		c.AwaitLeader(time.Minute)
 		holds(t, c, 6)
-		if n, _, _ := c.Node("primary").View().State.OutboxInfo(); n != 1 {
-			t.Errorf("%d requests wait, want 1", n)
-		}
+		wantPendingCount(t, c.Node("primary"), 1)
 	})
 }
 

@@ -53,9 +53,7 @@ func TestRetiredMachineThatReachesNoMemberNeverLeads(t *testing.T) {
 					return has
 				})
 				synctest.Wait()
-				if err := errors.Join(s.Stop("new"), s.Stop("secondary")); err != nil {
-					t.Fatal(err)
-				}
+				requireNoError(t, errors.Join(s.Stop("new"), s.Stop("secondary")))
 				s.RequireStaysOut("primary", 10*time.Second)
 			})
 		})
@@ -99,9 +97,7 @@ func TestRefusedRemovalsRetireNothing(t *testing.T) {
 func TestCopyOfTheLeaderCannotRemoveTheSecondary(t *testing.T) {
 	onSite(t, clustertest.Pair, func(t *testing.T, s *clustertest.Site, _ *rig) {
 		s.Snapshot("primary", "copy")
-		if err := s.Node("primary").Transfer(t.Context(), "primary", reasonOfTest); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, s.Node("primary").Transfer(t.Context(), "primary", reasonOfTest))
 		s.Start("copy")
 		synctest.Sleep(10 * time.Second)
 		if s.Remove("copy", "secondary") == nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -95,12 +96,7 @@ func (w testWriter) Write(b []byte) (int, error) {
 }
 
 func (r *rig) Open(nodeID string) (clustertest.Node, error) {
-	var m cluster.Member
-	for _, o := range r.shape {
-		if o.NodeID == nodeID {
-			m = o
-		}
-	}
+	m, _ := cluster.FindMember(r.shape, nodeID)
 	ln, err := r.net.Listen(m.ClusterAddress)
 	if err != nil {
 		return nil, err
@@ -170,3 +166,18 @@ func TestConformanceOverAFake(t *testing.T) {
 
 // reasonOfTest is of every handover that a test asks for.
 var reasonOfTest = cluster.Reason{Cause: cluster.CauseTransfer, Text: "asked for by the test"}
+
+// requireNoError ends the test if a step that the rest depends on has failed.
+func requireNoError(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func wantErr(t *testing.T, err error, part string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), part) {
+		t.Errorf("got error %v, want one with %q", err, part)
+	}
+}

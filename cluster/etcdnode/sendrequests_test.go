@@ -39,11 +39,7 @@ func TestOrdersOutliveAPipelineThatIsWrittenAnew(t *testing.T) {
 		pipeline = "alerts/prod"
 		must(t, c.Node("secondary"), state.SetPipelines{Names: []string{pipeline}, PreviousNames: map[string]string{pipeline: "alerts/default"}, At: time.Now()})
 		stays("a new name")
-		for _, node := range []string{"primary", "secondary"} {
-			c.Crash(node)
-		}
-		c.Start()
-		c.AwaitLeader(time.Minute)
+		restartBoth(c)
 		stays("a restart")
 	})
 }
@@ -57,10 +53,7 @@ func TestAnOrderThatIsDoneStaysSoAfterARestore(t *testing.T) {
 		all(t, c, 5, 5)
 		before := c.Node("primary").View().Token.Epoch.Number
 		restore()
-		c.Eventually(time.Minute, "a new epoch", func() bool {
-			v := c.Node("primary").View()
-			return v.Leader != "" && v.Token.Epoch.Number > before
-		})
+		awaitEpochAfter(c, before)
 		all(t, c, 10, 5)
 		holds(t, c, 15)
 		for _, node := range []string{"primary", "secondary"} {
@@ -77,9 +70,8 @@ func TestAnOrderWithoutItsPipelineKeepsNobodyAway(t *testing.T) {
 		all(t, c, 0, 5)
 		ordered(t, c, alert.ID{9})
 		c.AwaitSameState(time.Minute)
-		for _, id := range []string{"primary", "secondary"} {
-			c.Crash(id)
-		}
+		c.Crash("primary")
+		c.Crash("secondary")
 		r.etcd.change(func() {
 			for key, kv := range r.etcd.keys {
 				if rest, is := strings.CutPrefix(key, "order/alerts/default/"); is {

@@ -44,9 +44,7 @@ type server struct {
 func serve(t testing.TB, f *fake, version string) *server {
 	t.Helper()
 	ln, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	s := &server{url: "http://" + ln.Addr().String(), etcd: f.client("over gRPC"), version: version, size: 20 << 10}
 	g := grpc.NewServer()
 	pb.RegisterKVServer(g, s)

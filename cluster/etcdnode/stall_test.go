@@ -100,9 +100,7 @@ func TestNobodyCanLeadWhereEtcdTakesNoWrites(t *testing.T) {
 // The manual has the commands that the status page shows, as they are typed.
 func TestTheManualFreesAnEtcd(t *testing.T) {
 	book, err := os.ReadFile("../../docs/high-availability.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	for i, command := range strings.Split(alert.CauseEtcdFull.Remedy(), "`") {
 		if i%2 == 1 && !strings.Contains(string(book), "\n"+command+"\n") {
 			t.Errorf("it lacks %q", command)

@@ -17,9 +17,7 @@ func TestAnExpiredTokenFailsNoCall(t *testing.T) { onEachEtcd(t, expiredTokenFai
 func expiredTokenFailsNoCall(t *testing.T, v etcdrig.Version) {
 	const tokenTTL = 2 * time.Second
 	keyFile := filepath.Join(t.TempDir(), "jwt.key")
-	if err := os.WriteFile(keyFile, []byte("the key that signs the tokens"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, os.WriteFile(keyFile, []byte("the key that signs the tokens"), 0o600))
 	e := v.Start(t, 1, "--auth-token", "jwt,sign-method=HS256,priv-key="+keyFile+",ttl="+tokenTTL.String())
 	e.Shell("etcdctl user add root:right; etcdctl user grant-role root root; etcdctl auth enable")
 	cfg := lone(t, e.URLs()...)

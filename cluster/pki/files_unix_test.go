@@ -16,15 +16,11 @@ func TestRenewKeepsTheOwner(t *testing.T) {
 	dir := issue(t, a, "primary", "", start)
 	file := filepath.Join(dir, NodeCertFile)
 	if os.Geteuid() == 0 {
-		if err := os.Chown(file, 4711, 4712); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, os.Chown(file, 4711, 4712))
 	}
 	owner := func() [2]uint32 {
 		info, err := os.Stat(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, err)
 		s := info.Sys().(*syscall.Stat_t)
 		return [2]uint32{s.Uid, s.Gid}
 	}

@@ -20,9 +20,7 @@ var start = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 func authority(t testing.TB, now time.Time) *Authority {
 	t.Helper()
 	a, err := NewAuthority(now)
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	return a
 }
 
@@ -32,27 +30,21 @@ func put(t testing.TB, dir string, files []File, err error) string {
 	if err == nil {
 		err = Write(dir, files)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	return dir
 }
 
 func issue(t testing.TB, a *Authority, nodeID, host string, now time.Time) string {
 	t.Helper()
 	n, err := a.Issue(nodeID, host, now)
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	return put(t, filepath.Join(t.TempDir(), nodeID), n.Files, nil)
 }
 
 func leaf(t testing.TB, dir, name string) *x509.Certificate {
 	t.Helper()
 	all, err := readCertificates(filepath.Join(dir, name))
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	return all[0]
 }
 
@@ -67,9 +59,7 @@ func TestTheAuthorityIsForNodesOnly(t *testing.T) {
 	}
 	// What a node's key signs is believed by nobody, whatever it claims to be.
 	n, err := a.Issue("primary", "", start)
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	dir := put(t, t.TempDir(), []File{{AuthorityCertFile, n.Files[0].Text}, {AuthorityKeyFile, n.Files[1].Text}}, nil)
 	if _, err := ReadAuthority(dir); err == nil || !strings.Contains(err.Error(), "is not a CA certificate") {
 		t.Errorf("a node's certificate as an authority: got %v", err)
@@ -175,9 +165,7 @@ func TestFilesSayWhatTheyAre(t *testing.T) {
 
 func TestNothingIsOverwrittenAndNothingIsHalfWritten(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "b"), []byte("mine"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, os.WriteFile(filepath.Join(dir, "b"), []byte("mine"), 0o600))
 	if err := Write(dir, []File{{"a", nil}, {"b", nil}}); !errors.Is(err, ErrExists) {
 		t.Errorf("got %v, want ErrExists", err)
 	}
@@ -192,9 +180,7 @@ func TestNothingIsOverwrittenAndNothingIsHalfWritten(t *testing.T) {
 func listing(t testing.TB, dir string) string {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	var all []string
 	for _, e := range entries {
 		all = append(all, e.Name())
@@ -229,9 +215,7 @@ func TestShow(t *testing.T) {
 	both := filepath.Join(dir, "both")
 	one, _ := os.ReadFile(filepath.Join(dir, NodeCertFile))
 	two, _ := os.ReadFile(filepath.Join(dir, AuthorityCertFile))
-	if err := os.WriteFile(both, append(one, two...), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, os.WriteFile(both, append(one, two...), 0o600))
 	for now, want := range map[time.Time]string{
 		start:                         "primary: a node's certificate\n  names      primary, scomc1\n  valid      2026-01-01 to 2028-01-02, 730 days left\n  signed by  scomconnector nodes, 2026-01-02\n",
 		start.AddDate(0, 0, -3):       "not valid yet",
@@ -272,9 +256,7 @@ func TestFilesThatPowerShellHasWritten(t *testing.T) {
 	a := authority(t, start)
 	dir := issue(t, a, "primary", "scomc1", start)
 	text, err := os.ReadFile(filepath.Join(dir, NodeCertFile))
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	var wide []byte
 	for _, b := range text {
 		wide = append(wide, b, 0)
@@ -289,11 +271,17 @@ func TestFilesThatPowerShellHasWritten(t *testing.T) {
 		"not certificate": {bytes.Repeat([]byte("x"), maxPEMBytes+1), 0, "has more than 1024 KiB"},
 	} {
 		file := filepath.Join(t.TempDir(), "ca.crt")
-		if err := os.WriteFile(file, c.text, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, os.WriteFile(file, c.text, 0o600))
 		if all, err := Describe(file); len(all) != c.holds || (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: got %+v, %v", name, all, err)
 		}
+	}
+}
+
+// requireNoError ends the test if a step that the rest depends on has failed.
+func requireNoError(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

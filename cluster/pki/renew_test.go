@@ -24,9 +24,7 @@ func TestRenewKeepsTheKeyAndTheFilesRights(t *testing.T) {
 	for name, now := range map[string]time.Time{"in time": start.AddDate(1, 10, 0), "too late": start.AddDate(3, 0, 0)} {
 		dir := issue(t, a, "primary", "scomc1", start)
 		file := filepath.Join(dir, NodeCertFile)
-		if err := os.Chmod(file, 0o640); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, os.Chmod(file, 0o640))
 		before, key := leaf(t, dir, NodeCertFile), text(t, dir, NodeKeyFile)
 		r, err := renew(a, dir, "primary", "scomc9", now)
 		if err != nil {
@@ -57,9 +55,7 @@ func TestRenewKeepsTheKeyAndTheFilesRights(t *testing.T) {
 func text(t testing.TB, dir, name string) string {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(dir, name))
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	return string(b)
 }
 
@@ -72,9 +68,7 @@ func TestRenewFollowsALink(t *testing.T) {
 	a := authority(t, start)
 	dir := issue(t, a, "primary", "", start)
 	real := filepath.Join(t.TempDir(), "kept.crt")
-	if err := errors.Join(os.Rename(filepath.Join(dir, NodeCertFile), real), os.Symlink(real, filepath.Join(dir, NodeCertFile))); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, errors.Join(os.Rename(filepath.Join(dir, NodeCertFile), real), os.Symlink(real, filepath.Join(dir, NodeCertFile))))
 	if _, err := renew(a, dir, "primary", "", start.AddDate(1, 0, 0)); err != nil {
 		t.Fatal(err)
 	}
@@ -125,13 +119,9 @@ func TestRenewGoesOverToANewAuthority(t *testing.T) {
 	a, next := authority(t, start), authority(t, start.AddDate(9, 0, 0))
 	dir := issue(t, a, "primary", "", start.AddDate(8, 6, 0))
 	files, err := next.Files()
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	both := text(t, dir, AuthorityCertFile) + string(files[0].Text)
-	if err := os.WriteFile(filepath.Join(dir, AuthorityCertFile), []byte(both), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, os.WriteFile(filepath.Join(dir, AuthorityCertFile), []byte(both), 0o600))
 	if _, err := renew(next, dir, "primary", "", start.AddDate(9, 1, 0)); err != nil {
 		t.Fatal(err)
 	}
@@ -147,9 +137,7 @@ func FuzzRead(f *testing.F) {
 	dir := f.TempDir()
 	f.Fuzz(func(t *testing.T, b []byte) {
 		file := filepath.Join(dir, "f")
-		if err := os.WriteFile(file, b, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, os.WriteFile(file, b, 0o600))
 		if all, err := readCertificates(file); (err == nil) != (len(all) > 0) {
 			t.Errorf("got %d certificates, %v", len(all), err)
 		}

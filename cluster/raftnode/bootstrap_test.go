@@ -28,9 +28,7 @@ func TestNobodyFormsAClusterWhileTheFilesDiffer(t *testing.T) {
 				t.Errorf("%s: says %q, to do: %q", v.NodeID, v.WaitingFor, v.Remedy)
 			}
 		}
-		if err := s.Close(); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, s.Close())
 		inMemoryWith(t, net, Config{NodeID: "secondary", Role: cluster.Secondary, Members: two, Medium: data})
 		until(t, 10*time.Second, "the primary leads", func() bool { return p.View().Leading })
 	})

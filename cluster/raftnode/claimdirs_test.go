@@ -62,9 +62,7 @@ func TestAClaimOfAnotherClusterIsReportedBeforeAFailoverNeedsIt(t *testing.T) {
 			})
 		}
 
-		if err := os.Remove(filepath.Join(dir, "claim-2")); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, os.Remove(filepath.Join(dir, "claim-2")))
 		until(t, 3*claims.WatchInterval, "the end of the alarm", func() bool { return nodes[0].View().Alarm == "" })
 	})
 }

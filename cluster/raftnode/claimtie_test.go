@@ -57,17 +57,11 @@ func TestNodeThatYieldsUsesTheClaimThatTheOtherWaitsFor(t *testing.T) {
 				net.Cut("primary", "secondary")
 				until(t, 10*time.Second, "the secondary goes on alone", func() bool { return b.term.Load() != nil && b.identity().Epoch.Number == 2 })
 				until(t, 10*time.Second, "the primary leads no more", func() bool { return a.term.Load() == nil })
-				if err := a.TakeOver(t.Context(), "the test", true); err != nil {
-					t.Fatal(err)
-				}
+				requireNoError(t, a.TakeOver(t.Context(), "the test", true))
 				claims.away.Store(false)
-				if err := a.takeover.claim(t.Context(), 3, time.Second); err != nil {
-					t.Fatal(err)
-				}
+				requireNoError(t, a.takeover.claim(t.Context(), 3, time.Second))
 				for _, n := range []*Node{a, b} {
-					if err := n.Close(); err != nil {
-						t.Fatal(err)
-					}
+					requireNoError(t, n.Close())
 				}
 
 				b = inMemoryWith(t, net, secondary)

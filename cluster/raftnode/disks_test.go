@@ -24,9 +24,7 @@ func TestHungDiskEndsTheProcessAndAnotherLeads(t *testing.T) {
 		defer cancel()
 		go set(ctx, c.Node("secondary"), "during") //nolint:errcheck // it only makes the leader write
 		err := c.AwaitExit("primary", time.Minute)
-		if err == nil || !strings.Contains(err.Error(), "has not ended within") {
-			t.Errorf("Run: got %v, want the write deadline", err)
-		}
+		wantErr(t, err, "has not ended within")
 		c.AwaitLeader(10*time.Second, "primary")
 		mustSet(t, c.Node("witness"), "after")
 	})
@@ -67,9 +65,7 @@ func TestFullDiskOfTheLeaderGivesLeadershipAway(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		go set(ctx, c.Node("witness"), "during") //nolint:errcheck // it only makes the leader write
-		if got := c.AwaitLeader(10*time.Second, "primary"); got != "secondary" {
-			t.Errorf("leader: got %s, want the secondary", got)
-		}
+		wantLeader(t, c, "secondary", 10*time.Second, "primary")
 		mustSet(t, c.Node("witness"), "after")
 	})
 }
@@ -81,9 +77,7 @@ func TestFullDiskThatStaysFullEndsTheProcess(t *testing.T) {
 		b.Disk("secondary").SetFull(0)
 		mustSet(t, c.Node("primary"), "written while the disk is full")
 		err := c.AwaitExit("secondary", time.Minute)
-		if err == nil || !strings.Contains(err.Error(), "free space") {
-			t.Errorf("Run: got %v, want the full disk and what to do", err)
-		}
+		wantErr(t, err, "free space")
 		mustSet(t, c.Node("primary"), "after")
 	})
 }
@@ -176,9 +170,7 @@ func TestLeaderThatCannotCommitEndsTheProcess(t *testing.T) {
 		b.Disk("secondary").SetFull(0)
 		b.Disk("witness").SetFull(0)
 		err := c.AwaitExit("primary", 2*time.Minute)
-		if err == nil || !strings.Contains(err.Error(), "committed nothing") {
-			t.Errorf("Run: got %v, want the commit watchdog", err)
-		}
+		wantErr(t, err, "committed nothing")
 	})
 }
 

@@ -1,7 +1,6 @@
 package raftnode
 
 import (
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,7 +13,6 @@ import (
 // A node in maintenance votes, and starts an election itself only when no other node has for a
 // while: it would hand over again at once.
 func TestNodeInMaintenanceStandsForElectionOnlyAfterAWhile(t *testing.T) {
-	withWitness := append(slices.Clone(two), cluster.Member{NodeID: "witness", Role: cluster.Witness, ClusterAddress: "witness:8086"})
 	for range 20 { // which node is first is by chance
 		synctest.Test(t, func(t *testing.T) {
 			net := pipenet.New()
@@ -28,9 +26,7 @@ func TestNodeInMaintenanceStandsForElectionOnlyAfterAWhile(t *testing.T) {
 			until(t, 10*time.Second, "all know", func() bool { return s.state.InMaintenance("secondary") && w.state.InMaintenance("secondary") })
 			synctest.Sleep(time.Second)
 			before := s.raft.inst.Load().raft.CurrentTerm()
-			if err := p.Close(); err != nil {
-				t.Fatal(err)
-			}
+			requireNoError(t, p.Close())
 			for gone := time.Now(); time.Since(gone) < 5*s.timing.election; synctest.Sleep(50 * time.Millisecond) {
 				if got := s.raft.inst.Load().raft.CurrentTerm(); got != before {
 					t.Fatalf("it stood for election %v after the leader was lost", time.Since(gone))
@@ -44,7 +40,6 @@ func TestNodeInMaintenanceStandsForElectionOnlyAfterAWhile(t *testing.T) {
 // The leader is cut off from the others, and only the witness has its last entry: the witness is elected, and the Secondary leads soon.
 // The witness does not wait for the leader that was just lost.
 func TestAWitnessHandsOverToWhomItReaches(t *testing.T) {
-	withWitness := append(slices.Clone(two), cluster.Member{NodeID: "witness", Role: cluster.Witness, ClusterAddress: "witness:8086"})
 	synctest.Test(t, func(t *testing.T) {
 		net := pipenet.New()
 		nodes := map[string]*Node{}

@@ -84,9 +84,7 @@ func TestRaftConnectionsEndWithTheirEpoch(t *testing.T) {
 		if len(before) == 0 {
 			t.Fatal("the leader has no connection to its follower: this tests nothing")
 		}
-		if err := n.term.Load().continueAlone(t.Context(), n.peers["secondary"], "the test says so"); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, n.term.Load().continueAlone(t.Context(), n.peers["secondary"], "the test says so"))
 		until(t, 10*time.Second, "the epoch begins", func() bool { id := n.identity(); return id.Epoch.Number == 2 && !id.Forced.Pending() })
 		synctest.Wait()
 		for _, c := range conns.open() {
@@ -102,10 +100,7 @@ func TestRaftConnectionsEndWithTheirEpoch(t *testing.T) {
 // Between the decision and the first entry of the new epoch both are still in the old one, by what they say.
 func TestNoRaftConnectionWhileAnEpochIsAboutToBegin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		net := pipenet.New()
-		n := inMemory(t, net, "primary", two...)
-		s := inMemory(t, net, "secondary", two...)
-		until(t, 10*time.Second, "both vote", func() bool { return n.Health().Voters == 2 })
+		n, s := votingPair(t)
 		synctest.Sleep(time.Second)
 		theirs := s.greeting()
 		if got := n.checkCaller(peer.KindRaft, theirs); got != "" {
@@ -117,9 +112,7 @@ func TestNoRaftConnectionWhileAnEpochIsAboutToBegin(t *testing.T) {
 		}
 		theirs.ForcingEpoch = false
 		force := func(f folder.ForcedEpoch) {
-			if err := n.folder.UpdateIdentity(func(id *folder.Identity) { id.Forced = f }); err != nil {
-				t.Fatal(err)
-			}
+			requireNoError(t, n.folder.UpdateIdentity(func(id *folder.Identity) { id.Forced = f }))
 		}
 		force(folder.ForcedEpoch{Epoch: state.Epoch{Number: 2, Node: "primary"}})
 		if n.checkCaller(peer.KindRaft, theirs) == "" {
@@ -132,10 +125,7 @@ func TestNoRaftConnectionWhileAnEpochIsAboutToBegin(t *testing.T) {
 // A node may be wiped and taken in elsewhere while it answers a greeting.
 func TestRaftConnectionIsJudgedAgainOnceItWasGreeted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		wires := pipenet.New()
-		n := inMemory(t, wires, "primary", two...)
-		s := inMemory(t, wires, "secondary", two...)
-		until(t, 10*time.Second, "both vote", func() bool { return n.Health().Voters == 2 })
+		n, s := votingPair(t)
 		theirs := s.greeting()
 		theirs.Epoch.Number++
 		near, far := net.Pipe()
@@ -151,15 +141,11 @@ func TestRaftConnectionIsJudgedAgainOnceItWasGreeted(t *testing.T) {
 // It never happened but for a fault, and then the node's state was of neither history, for good.
 func TestNodeThatHasAppliedWhatItsLeaderReplacesStartsFromNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		wires := pipenet.New()
-		n, s := inMemory(t, wires, "primary", two...), inMemory(t, wires, "secondary", two...)
-		until(t, 10*time.Second, "both vote", func() bool { return n.Health().Voters == 2 })
+		n, s := votingPair(t)
 		synctest.Sleep(time.Second)
 		log := guardedLog{s.folder.Store, s.raft.fsm, &s.raft.diverged}
 		last, err := log.LastIndex()
-		if err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, err)
 		before := s.identity().Incarnation
 		if err := log.DeleteRange(s.raft.fsm.index.Load(), last); !errors.Is(err, errDiverged) {
 			t.Fatalf("an entry that was applied is replaced: got %v", err)

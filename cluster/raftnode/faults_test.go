@@ -2,7 +2,6 @@ package raftnode_test
 
 import (
 	"context"
-	"errors"
 	"strconv"
 	"strings"
 	"testing"
@@ -11,43 +10,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/clustertest"
-	"scomconnector/cluster/raftnode"
-	"scomconnector/cluster/state"
 )
-
-// bubble runs a cluster of the shape in simulated time.
-func bubble(t *testing.T, shape clustertest.Shape, f func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory)) {
-	t.Helper()
-	raftnode.InBubble(t, func(t *testing.T) {
-		c, b := clustertest.New(t, shape)
-		f(t, c, b)
-	})
-}
-
-// three is a running cluster of three.
-func three(t *testing.T, f func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory)) {
-	t.Helper()
-	bubble(t, clustertest.Three, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
-		c.Start()
-		c.AwaitLeader(10 * time.Second)
-		c.AwaitVoters(3, 10*time.Second)
-		f(t, c, b)
-	})
-}
-
-func set(ctx context.Context, n cluster.Coordinator, name string) error {
-	res, err := n.Propose(ctx, state.SetManagementGroup{Name: name, Force: true})
-	return errors.Join(err, res.Err)
-}
-
-func mustSet(t *testing.T, n cluster.Coordinator, name string) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	if err := set(ctx, n, name); err != nil {
-		t.Fatalf("propose %q: %v", name, err)
-	}
-}
 
 func TestFormsOnceAllHaveAnsweredAndSaysWhomItWaitsFor(t *testing.T) {
 	bubble(t, clustertest.Three, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
@@ -61,9 +24,7 @@ func TestFormsOnceAllHaveAnsweredAndSaysWhomItWaitsFor(t *testing.T) {
 		}
 		c.Start("witness")
 		start := time.Now()
-		if got := c.AwaitLeader(10 * time.Second); got != "primary" {
-			t.Errorf("the first leader is %s, want the Primary", got)
-		}
+		wantLeader(t, c, "primary", 10*time.Second)
 		led := time.Now()
 		c.AwaitVoters(3, 2*time.Second)
 		t.Logf("leads %v after the last start, all vote %v later", led.Sub(start), time.Since(led))
@@ -72,16 +33,14 @@ func TestFormsOnceAllHaveAnsweredAndSaysWhomItWaitsFor(t *testing.T) {
 
 func TestMarkFormsWhileOthersAreAwayAndIsUsedOnce(t *testing.T) {
 	bubble(t, clustertest.Three, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
-		b.Disk("primary").SetBootstrapMark()
-		c.Start("primary")
-		c.AwaitLeader(10 * time.Second)
+		formAlone(c, b)
 		if b.Disk("primary").HasBootstrapMark() {
 			t.Error("the mark is still there")
 		}
 		for _, id := range []string{"secondary", "witness"} {
 			c.Start(id)
 			start := time.Now()
-			c.Eventually(10*time.Second, id+" is in contact", func() bool { return contact(c, id) })
+			c.Eventually(10*time.Second, id+" is in contact", func() bool { return !member(t, c, "primary", id).LastContact.IsZero() })
 			contacted := time.Now()
 			c.Eventually(2*time.Second, id+" votes", func() bool { return suffrage(c, id) == "voter" })
 			t.Logf("%s: contact after %v, vote %v later", id, contacted.Sub(start), time.Since(contacted))
@@ -103,22 +62,10 @@ func TestMarkBesideStateIsDeletedUnusedAtTheStart(t *testing.T) {
 	})
 }
 
-func contact(c *clustertest.Cluster, id string) bool {
-	for _, m := range c.Node("primary").View().Members {
-		if m.NodeID == id {
-			return !m.LastContact.IsZero()
-		}
-	}
-	return false
-}
-
+// suffrage returns the member's suffrage in the Primary's view.
 func suffrage(c *clustertest.Cluster, id string) string {
-	for _, m := range c.Node("primary").View().Members {
-		if m.NodeID == id {
-			return m.Suffrage
-		}
-	}
-	return ""
+	m, _ := c.Node("primary").View().Member(id)
+	return m.Suffrage
 }
 
 func TestMemberWithStateForbidsBootstrap(t *testing.T) {
@@ -189,9 +136,7 @@ func TestDifferentClustersRefuseAndNeitherIsWiped(t *testing.T) {
 		first.Crash("secondary")
 
 		c, b := clustertest.New(t, clustertest.Pair)
-		b.Disk("primary").SetBootstrapMark()
-		c.Start("primary")
-		c.AwaitLeader(10 * time.Second)
+		formAlone(c, b)
 		mustSet(t, c.Node("primary"), "ours")
 		b.SetDisk("secondary", foreign.Disk("secondary"))
 		theirs := clustertest.NewWithBackend(t, clustertest.Pair, b) // it leads its own cluster, next to ours
@@ -204,9 +149,7 @@ func TestDifferentClustersRefuseAndNeitherIsWiped(t *testing.T) {
 		if got := c.Node("primary").Health().Voters; got != 1 {
 			t.Errorf("the primary has %d voters, want itself alone", got)
 		}
-		if got := c.Node("primary").View().State.ManagementGroup(); got != "ours" {
-			t.Errorf("the primary's state: got %q", got)
-		}
+		wantValue(t, c.Node("primary"), "ours")
 		theirs.Crash("secondary")
 		// Its data is still what it was.
 		b2 := clustertest.NewMemory(alone)
@@ -214,9 +157,7 @@ func TestDifferentClustersRefuseAndNeitherIsWiped(t *testing.T) {
 		again := clustertest.NewWithBackend(t, alone, b2)
 		again.Start()
 		again.AwaitLeader(10 * time.Second)
-		if got := again.Node("secondary").View().State.ManagementGroup(); got != "theirs" {
-			t.Errorf("the secondary's state: got %q", got)
-		}
+		wantValue(t, again.Node("secondary"), "theirs")
 	})
 }
 
@@ -227,11 +168,7 @@ func TestTransferInABurstIsNotRefusedForWhatTheOtherOneHadBefore(t *testing.T) {
 		for i := range 200 {
 			mustSet(t, c.Node("primary"), "burst "+strconv.Itoa(i))
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-		defer cancel()
-		if err := c.Node("primary").Transfer(ctx, "secondary", askedFor); err != nil {
-			t.Error(err)
-		}
+		mustTransfer(t, c.Node("primary"), "secondary")
 		for i := range 200 {
 			mustSet(t, c.Node("secondary"), "burst "+strconv.Itoa(i))
 		}
@@ -250,9 +187,7 @@ func TestTransferToAMemberThatCannotLeadIsRefusedAndHarmless(t *testing.T) {
 		c.Isolate("secondary")
 		synctest.Sleep(3 * time.Second)
 		before := len(c.Leads())
-		if err := c.Node("primary").Transfer(t.Context(), "secondary", askedFor); err == nil || !strings.Contains(err.Error(), "unreachable") {
-			t.Errorf("transfer to a member out of contact: got %v", err)
-		}
+		wantErr(t, c.Node("primary").Transfer(t.Context(), "secondary", askedFor), "unreachable")
 		mustSet(t, c.Node("primary"), "after")
 		if got := len(c.Leads()); got != before {
 			t.Errorf("lead was stopped for nothing: %d calls, before %d", got, before)
@@ -282,12 +217,8 @@ func TestWitnessBringsTheLaggingOneUpToDateAndHandsOver(t *testing.T) {
 		mustSet(t, c.Node("primary"), "newest")
 		c.Crash("primary")
 		c.Heal("secondary")
-		if got := c.AwaitLeader(2500 * time.Millisecond); got != "secondary" {
-			t.Errorf("leader: got %s, want the secondary", got)
-		}
-		if got := c.Node("secondary").View().State.ManagementGroup(); got != "newest" {
-			t.Errorf("the secondary leads with %q, want what the witness alone had", got)
-		}
+		wantLeader(t, c, "secondary", 2500*time.Millisecond)
+		wantValue(t, c.Node("secondary"), "newest")
 		for _, l := range c.Leads() {
 			if l.Node == "witness" {
 				t.Error("the witness ran lead")
@@ -305,14 +236,10 @@ func TestWitnessDoesNotHandOverToAWipedVoter(t *testing.T) {
 		b.Wipe("primary")
 		c.Start("primary")
 		c.Heal("secondary")
-		if got := c.AwaitLeader(10 * time.Second); got != "secondary" {
-			t.Errorf("leader: got %s, want the secondary", got)
-		}
+		wantLeader(t, c, "secondary", 10*time.Second)
 		c.AwaitVoters(3, 10*time.Second)
 		c.AwaitSameState(time.Second)
-		if got := c.Node("primary").View().State.ManagementGroup(); got != "newest" {
-			t.Errorf("the wiped node came back with %q", got)
-		}
+		wantValue(t, c.Node("primary"), "newest")
 	})
 }
 
@@ -325,9 +252,7 @@ func TestWitnessAloneNeverLeads(t *testing.T) {
 			t.Errorf("the witness alone: got leader %q, leading %v", v.Leader, v.Leading)
 		}
 		c.Start("secondary")
-		if got := c.AwaitLeader(20 * time.Second); got != "secondary" {
-			t.Errorf("leader once the secondary is back: got %s", got)
-		}
+		wantLeader(t, c, "secondary", 20*time.Second)
 	})
 }
 

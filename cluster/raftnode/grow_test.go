@@ -19,9 +19,7 @@ func TestASingleNodeLeadsAtOnceWhileItsNewMembersAreMissing(t *testing.T) {
 				b.Shape = shape
 				for range 2 {
 					mustSet(t, c.Node("primary"), "alone")
-					if err := c.Stop("primary"); err != nil {
-						t.Fatal(err)
-					}
+					requireNoError(t, c.Stop("primary"))
 					c.Start("primary")
 					c.AwaitLeader(time.Second)
 					synctest.Sleep(time.Minute)

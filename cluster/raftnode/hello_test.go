@@ -52,9 +52,7 @@ func TestGreetingIsOfOneFolderWhileItIsWiped(t *testing.T) {
 	for i := range uint64(3000) {
 		holds[n.identity().Incarnation] = i + 1
 		n.folder.CacheLastIndex(i + 1)
-		if err := n.supervisor.wipe(); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, n.supervisor.wipe())
 	}
 	close(done)
 	reader.Wait()

@@ -7,9 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
-	"github.com/prometheus/client_golang/prometheus"
-
 	"scomconnector/cluster"
 	"scomconnector/test/memdisk"
 	"scomconnector/test/pipenet"
@@ -79,9 +76,7 @@ func TestIdentityThatHangsEndsTheProcess(t *testing.T) {
 				if took := time.Since(hung); took > defaultWriteDeadline+time.Second {
 					t.Errorf("Run returned %v after the write had begun", took)
 				}
-				if err := n.Failure(); err == nil || !strings.Contains(err.Error(), "(identity) has not ended within 5s") {
-					t.Errorf("Run: got %v, want the write deadline", err)
-				}
+				wantErr(t, n.Failure(), "(identity) has not ended within 5s")
 				if err := n.Close(); err != nil {
 					t.Log(err)
 				}
@@ -119,7 +114,7 @@ func TestStartOnADiskThatHangsEnds(t *testing.T) {
 		defer close(disk.ended)
 		disk.op.Store("identity")
 		cfg := Config{NodeID: "primary", Role: cluster.Primary, Members: alone, Version: "test", Medium: memdisk.New(), BeforeWrite: disk.before}
-		if _, err := Open(cfg, hclog.NewNullLogger(), prometheus.NewRegistry()); err == nil || !strings.Contains(err.Error(), "the disk hangs") {
+		if _, err := open(cfg); err == nil || !strings.Contains(err.Error(), "the disk hangs") {
 			t.Errorf("open: got %v, want the write deadline", err)
 		}
 	})
@@ -141,9 +136,7 @@ func TestSnapshotOrArchiveThatHangsEndsTheProcess(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				if err := n.raft.inst.Load().raft.Snapshot().Error(); err != nil {
-					t.Fatal(err)
-				}
+				requireNoError(t, n.raft.inst.Load().raft.Snapshot().Error())
 				disk.op.Store(op)
 				s := inMemoryWith(t, net, Config{NodeID: "secondary", Role: cluster.Secondary, Members: two, BeforeWrite: disk.before})
 				if op == "archive" {

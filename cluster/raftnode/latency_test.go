@@ -74,18 +74,12 @@ func worksOver(t *testing.T, shape clustertest.Shape, timing string, roundTrip t
 	c.Start()
 	keepsItsShape(t, c, shape)
 
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-	defer cancel()
-	if err := c.Node("secondary").Transfer(ctx, "secondary", cluster.Reason{Cause: cluster.CauseTransfer}); err != nil {
-		t.Fatalf("transfer: %v", err)
-	}
+	mustTransfer(t, c.Node("secondary"), "secondary")
 	if leader := keepsItsShape(t, c, shape); leader != "secondary" {
 		t.Errorf("%s leads after the transfer", leader)
 	}
 
-	if err := c.Stop("secondary"); err != nil {
-		t.Errorf("stop: %v", err)
-	}
+	requireNoError(t, c.Stop("secondary"))
 	if leader := c.AwaitLeader(30 * time.Second); leader != "primary" { // in a pair only by a handover
 		t.Errorf("%s leads after a planned stop", leader)
 	}
@@ -112,11 +106,7 @@ func worksOver(t *testing.T, shape clustertest.Shape, timing string, roundTrip t
 
 // The open connections go on, so that the follower hears its leader.
 func TestAFollowerThatCannotConnectToItsLeaderKnowsWhy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c, b := clustertest.New(t, clustertest.Pair)
-		c.Start()
-		c.AwaitLeader(10 * time.Second)
-		c.AwaitVoters(2, 10*time.Second)
+	pair(t, "", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		follower := c.Node("secondary")
 		cause := func() cluster.LinkCause { m, _ := follower.View().Member("primary"); return m.Unreachable.Cause }
 		b.Net.BlockDials("secondary", "primary")

@@ -39,9 +39,7 @@ func inMemoryLogged(t *testing.T, net *pipenet.Net, cfg Config, log hclog.Logger
 	t.Helper()
 	m, _ := cluster.FindMember(cfg.Members, cfg.NodeID)
 	ln, err := net.Listen(m.ClusterAddress)
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	cfg.Version, cfg.Listener = "test", ln
 	if cfg.Dial == nil {
 		cfg.Dial = net.Dialer(cfg.NodeID)
@@ -50,9 +48,7 @@ func inMemoryLogged(t *testing.T, net *pipenet.Net, cfg Config, log hclog.Logger
 		cfg.Medium = memdisk.New()
 	}
 	n, err := Open(cfg, log, prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	done := make(chan error, 1)
 	go func() {
 		done <- n.Run(context.Background(), func(ctx context.Context, _ cluster.Term) error {
@@ -65,6 +61,15 @@ func inMemoryLogged(t *testing.T, net *pipenet.Net, cfg Config, log hclog.Logger
 		<-done
 	})
 	return n
+}
+
+// votingPair runs a pair in memory, and returns once the Primary leads and both nodes vote.
+func votingPair(t *testing.T) (primary, secondary *Node) {
+	t.Helper()
+	net := pipenet.New()
+	primary, secondary = inMemory(t, net, "primary", two...), inMemory(t, net, "secondary", two...)
+	until(t, 10*time.Second, "both vote", func() bool { return primary.term.Load() != nil && primary.Health().Voters == 2 })
+	return primary, secondary
 }
 
 // until waits in a bubble. The nanosecond keeps it off the instants of the nodes' timers, when it would see a step half done.
@@ -107,10 +112,9 @@ func TestHandoverThatNeverEndsHasRaftRebuilt(t *testing.T) {
 func TestHandoverThatOutlastsItsLeadershipHasRaftRebuilt(t *testing.T) {
 	InBubble(t, func(t *testing.T) {
 		net := pipenet.New()
-		three := append(slices.Clone(two), cluster.Member{NodeID: "witness", Role: cluster.Witness, ClusterAddress: "witness:8086", Url: "http://witness:8085"})
-		n := inMemory(t, net, "primary", three...)
-		inMemory(t, net, "secondary", three...)
-		inMemory(t, net, "witness", three...)
+		n := inMemory(t, net, "primary", withWitness...)
+		inMemory(t, net, "secondary", withWitness...)
+		inMemory(t, net, "witness", withWitness...)
 		until(t, 10*time.Second, "all vote", func() bool { return n.View().Leading && n.Health().Voters == 3 })
 		before := n.raft.inst.Load()
 		net.Cut("primary", "secondary")
@@ -152,9 +156,7 @@ func TestForwardedProposalThatRunsOutOfTimeMayBeTriedAgain(t *testing.T) {
 		n := inMemory(t, pipenet.New(), "primary", alone...)
 		until(t, 10*time.Second, "it leads", func() bool { return n.View().Leading })
 		data, err := state.Encode(state.Command{Op: state.SetManagementGroup{Name: "late"}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if got := n.terms.HandleRequest(ctx, "secondary", peer.Request{Op: opPropose, Command: data}).Fault; got != peer.FaultNotLeader {
@@ -169,9 +171,7 @@ func archiveNow(t *testing.T, n *Node) {
 	if err == nil {
 		_, err = n.folder.Archive(c.State)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 }
 
 func TestArchivesAreKeptThirtyDaysAndSurviveAWipe(t *testing.T) {
@@ -186,9 +186,7 @@ func TestArchivesAreKeptThirtyDaysAndSurviveAWipe(t *testing.T) {
 			t.Fatalf("archives: got %+v", got)
 		}
 		f, err := os.Open(filepath.Join(dir, "archive", got[0].Name))
-		if err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, err)
 		s := state.New()
 		if err := errors.Join(s.Restore(f), f.Close()); err != nil || s.ManagementGroup() != "old" {
 			t.Errorf("the archive holds %q, %v", s.ManagementGroup(), err)
@@ -207,9 +205,7 @@ func TestAnArchiveThatStaysIsNoFault(t *testing.T) {
 	dir := t.TempDir()
 	solo(t, dir, func(n *Node, _ cluster.Term) {
 		stays := "epoch-1-" + time.Now().AddDate(0, 0, -60).UTC().Format("20060102T150405Z") + "-primary.state"
-		if err := os.MkdirAll(filepath.Join(dir, "archive", stays, "full"), 0o700); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, os.MkdirAll(filepath.Join(dir, "archive", stays, "full"), 0o700))
 		archiveNow(t, n)
 		if got := n.View().Archives; len(got) != 2 || got[1].Name != stays {
 			t.Errorf("archives: got %+v", got)
@@ -221,16 +217,8 @@ func TestStartKnowsWhetherTheOneBeforeEndedAsPlanned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		data := memdisk.New()
 		run := func(planned bool) (start uint64, clean bool) {
-			n, err := Open(Config{
-				NodeID:  "primary",
-				Role:    cluster.Primary,
-				Members: alone,
-				Version: "test",
-				Medium:  data,
-			}, hclog.NewNullLogger(), prometheus.NewRegistry())
-			if err != nil {
-				t.Fatal(err)
-			}
+			n, err := open(Config{NodeID: "primary", Role: cluster.Primary, Members: alone, Version: "test", Medium: data})
+			requireNoError(t, err)
 			ctx, stop := context.WithCancel(t.Context())
 			done := make(chan error, 1)
 			go func() {
@@ -242,9 +230,7 @@ func TestStartKnowsWhetherTheOneBeforeEndedAsPlanned(t *testing.T) {
 				stop()
 				<-done
 			}
-			if err := n.Close(); err != nil {
-				t.Fatal(err)
-			}
+			requireNoError(t, n.Close())
 			if !planned {
 				<-done
 			}
@@ -303,10 +289,9 @@ func TestLateReaderOfTheStoreMeetsNeitherAWipeNorTheEnd(t *testing.T) {
 func TestDoubtThatTheLeaderDoesNotShareEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := pipenet.New()
-		three := append(slices.Clone(two), cluster.Member{NodeID: "witness", Role: cluster.Witness, ClusterAddress: "witness:8086"})
-		p := inMemory(t, net, "primary", three...)
-		inMemory(t, net, "secondary", three...)
-		w := inMemory(t, net, "witness", three...)
+		p := inMemory(t, net, "primary", withWitness...)
+		inMemory(t, net, "secondary", withWitness...)
+		w := inMemory(t, net, "witness", withWitness...)
 		until(t, 20*time.Second, "all vote", func() bool { return p.Health().Voters == 3 })
 		if err := w.folder.UpdateIdentity(func(id *folder.Identity) {
 			s := id.LastSeen["secondary"]

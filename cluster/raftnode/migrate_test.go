@@ -30,9 +30,7 @@ var second = state.Epoch{Number: 2, Node: "primary"}
 func imported(t *testing.T) (raftnode.Config, *state.State) {
 	t.Helper()
 	cfg, st := stoppedPrimary(t), clustertest.FilledState(t)
-	if err := raftnode.Import(cfg, hclog.NewNullLogger(), st, second); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, raftnode.Import(cfg, hclog.NewNullLogger(), st, second))
 	return cfg, st
 }
 
@@ -40,9 +38,7 @@ func imported(t *testing.T) (raftnode.Config, *state.State) {
 func ledOnce(t *testing.T, cfg raftnode.Config) (token state.Token) {
 	t.Helper()
 	n, err := raftnode.Open(cfg, hclog.NewNullLogger(), prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	err = n.Run(ctx, func(lead context.Context, term cluster.Term) error {
@@ -51,9 +47,7 @@ func ledOnce(t *testing.T, cfg raftnode.Config) (token state.Token) {
 		<-lead.Done()
 		return nil
 	})
-	if err := errors.Join(err, n.Close()); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, errors.Join(err, n.Close()))
 	if token.IsZero() {
 		t.Fatal("the node never led")
 	}
@@ -83,9 +77,7 @@ func TestImportedStateIsLedInAHigherEpochAndReadBack(t *testing.T) {
 			Token: token,
 			Op:    state.TermStart{Node: "primary", Cause: string(cluster.CauseFormed), Reason: "the state was brought from an etcd", At: c.State.LeaderChanges()[0].At},
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, err)
 		if _, _, err := st.Apply(0, 0, b); err != nil {
 			t.Fatal(err)
 		}
@@ -94,9 +86,7 @@ func TestImportedStateIsLedInAHigherEpochAndReadBack(t *testing.T) {
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	if err := raftnode.Import(cfg, hclog.NewNullLogger(), st, state.Epoch{Number: 3, Node: "primary"}); err == nil || !strings.Contains(err.Error(), "already") {
 		t.Errorf("over a folder that is used: got %v", err)
 	}
@@ -108,9 +98,7 @@ func TestImportCutShortMayBeRepeated(t *testing.T) {
 	cfg, st := imported(t)
 	path := filepath.Join(cfg.DataDir, "identity.json")
 	whole, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	unfinished := stoppedPrimary(t)
 	unfinished.Members = clustertest.Shape{{NodeID: "primary", Role: cluster.Primary}}
 	unfinished.BeforeWrite = func(string) error { return errors.New("the machine is gone") }
@@ -119,9 +107,7 @@ func TestImportCutShortMayBeRepeated(t *testing.T) {
 	}
 	unfinished.BeforeWrite = nil
 	err = raftnode.Export(unfinished, hclog.NewNullLogger(), func(cluster.ExportedState) error { return nil })
-	if err == nil || !strings.Contains(err.Error(), "holds no state") {
-		t.Errorf("what was begun: got %v", err)
-	}
+	wantErr(t, err, "holds no state")
 	if err := raftnode.Import(unfinished, hclog.NewNullLogger(), st, second); err != nil {
 		t.Errorf("again: %v", err)
 	}
@@ -139,18 +125,12 @@ func TestExportIsRefused(t *testing.T) {
 	err := raftnode.Export(cfg, hclog.NewNullLogger(), func(cluster.ExportedState) error {
 		return raftnode.Export(cfg, hclog.NewNullLogger(), nothing)
 	})
-	if err == nil || !strings.Contains(err.Error(), "in use") {
-		t.Errorf("while it is in use: got %v", err)
-	}
+	wantErr(t, err, "in use")
 	other := cfg
 	other.Members = clustertest.Shape{{NodeID: "secondary", Role: cluster.Primary}}
 	other.NodeID = "secondary"
-	if err := raftnode.Export(other, hclog.NewNullLogger(), nothing); err == nil || !strings.Contains(err.Error(), "belongs to node") {
-		t.Errorf("another node's: got %v", err)
-	}
-	if err := raftnode.Export(stoppedPrimary(t), hclog.NewNullLogger(), nothing); err == nil || !strings.Contains(err.Error(), "holds no state") {
-		t.Errorf("an empty one: got %v", err)
-	}
+	wantErr(t, raftnode.Export(other, hclog.NewNullLogger(), nothing), "belongs to node")
+	wantErr(t, raftnode.Export(stoppedPrimary(t), hclog.NewNullLogger(), nothing), "holds no state")
 	secondary := stoppedPrimary(t)
 	secondary.NodeID, secondary.Role, secondary.Members = "s", cluster.Secondary, clustertest.Shape{
 		{NodeID: "p", Role: cluster.Primary, ClusterAddress: "127.0.0.1:1"}, {NodeID: "s", Role: cluster.Secondary, ClusterAddress: "127.0.0.1:2"}}
@@ -180,12 +160,8 @@ func TestExportDoubtsACopyThatMayBeBehind(t *testing.T) {
 		t.Errorf("it led last and was stopped in good order: got %v", got)
 	}
 	n, err := raftnode.Open(cfg, hclog.NewNullLogger(), prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := n.Close(); err != nil { // as a crash
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
+	requireNoError(t, n.Close()) // as a crash
 	if got := doubts(); len(got) != 1 || !strings.Contains(got[0], "not shut down cleanly") {
 		t.Errorf("after a crash: got %v", got)
 	}

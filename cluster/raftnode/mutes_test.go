@@ -70,23 +70,3 @@ func TestAMuteThatWasRemovedAndForgottenDoesNotReturnWithANode(t *testing.T) {
 		}
 	})
 }
-
-// Only the Primary and the witness have the mute when the Secondary is made to continue alone.
-func TestAWitnessRejoinsWithoutItsMute(t *testing.T) {
-	three(t, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
-		c.AwaitSameState(time.Second)
-		c.Isolate("secondary")
-		mustPropose(t, c.Node("primary"), state.SetMute{Mute: muteFor("a", time.Hour)})
-		c.Eventually(time.Minute, "the witness has the mute", func() bool { return len(c.Node("witness").View().State.Mutes()) == 1 })
-		c.Crash("primary")
-		c.Eventually(time.Minute, "the Secondary takes over", func() bool { return c.TakeOver(t.Context(), "secondary", "operator", true) == nil })
-		c.Heal("secondary")
-		c.Eventually(time.Minute, "the witness rejoins", func() bool { return c.Node("witness").View().State.Leader() == "secondary" })
-		st := c.Node("secondary").View().State
-		if got := st.Mutes(); len(got) > 0 {
-			t.Errorf("got %+v from the witness, want no mute", got)
-		}
-		c.Start("primary")
-		c.Eventually(time.Minute, "the Primary brings it", func() bool { return len(st.Mutes()) == 1 })
-	})
-}

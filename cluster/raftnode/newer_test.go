@@ -11,9 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/go-hclog"
-	"github.com/prometheus/client_golang/prometheus"
-
 	"scomconnector/cluster/raftnode/folder"
 )
 
@@ -51,14 +48,10 @@ func TestFolderOfANewerVersionIsRefusedAsSuch(t *testing.T) {
 				t.Fatal(paths, err)
 			}
 			data, err := os.ReadFile(paths[0])
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := os.WriteFile(paths[0], c.newer(t, data), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			requireNoError(t, err)
+			requireNoError(t, os.WriteFile(paths[0], c.newer(t, data), 0o600))
 			before := hashes(t, dir)
-			if _, err := Open(soloConfig(dir), hclog.NewNullLogger(), prometheus.NewRegistry()); !errors.Is(err, folder.ErrNewerFormat) ||
+			if _, err := open(soloConfig(dir)); !errors.Is(err, folder.ErrNewerFormat) ||
 				strings.Contains(err.Error(), "damaged") {
 				t.Errorf("open: got %v, want %v", err, folder.ErrNewerFormat)
 			}
@@ -80,8 +73,6 @@ func changed(t *testing.T, data []byte, field string, value any) []byte {
 	if err == nil {
 		data, err = json.Marshal(all)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	return data
 }

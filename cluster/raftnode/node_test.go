@@ -35,7 +35,7 @@ const childEnv = "SCOMCONNECTOR_RAFTNODE_CHILD"
 
 // child commits for ever and prints the number of each entry once it is committed.
 func child(dir string) {
-	n, err := Open(soloConfig(dir), hclog.NewNullLogger(), prometheus.NewRegistry())
+	n, err := open(soloConfig(dir))
 	if err != nil {
 		fmt.Println("error:", err)
 		os.Exit(1)
@@ -64,12 +64,8 @@ func TestKillLosesNothingThatWasCommitted(t *testing.T) {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^$")
 		cmd.Env = append(os.Environ(), childEnv+"="+dir)
 		out, err := cmd.StdoutPipe()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, err)
+		requireNoError(t, cmd.Start())
 		lines := bufio.NewScanner(out)
 		for seen := 0; lines.Scan(); seen++ {
 			i, err := strconv.Atoi(lines.Text())
@@ -96,10 +92,8 @@ func TestKillLosesNothingThatWasCommitted(t *testing.T) {
 func TestUnknownCommandStopsTheNodeBeforeItDiverges(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	start := func() (*Node, chan error, chan cluster.Term) {
-		n, err := Open(soloConfig(dir), hclog.NewNullLogger(), prometheus.NewRegistry())
-		if err != nil {
-			t.Fatal(err)
-		}
+		n, err := open(soloConfig(dir))
+		requireNoError(t, err)
 		done, leading := make(chan error, 1), make(chan cluster.Term, 1)
 		go func() {
 			done <- n.Run(t.Context(), func(ctx context.Context, term cluster.Term) error {
@@ -114,9 +108,7 @@ func TestUnknownCommandStopsTheNodeBeforeItDiverges(t *testing.T) {
 	term := <-leading
 	commitN(t, term, 0, 10)
 	unknown, err := state.Encode(state.Command{Token: term.Token, Op: entryOf(11)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	unknown[1] = 0xEE // the kind
 	n.raft.inst.Load().raft.Apply(unknown, time.Second)
 	for range 2 {
@@ -142,16 +134,10 @@ func TestNodeOfMixedFoldersRefusesToServe(t *testing.T) {
 		t.Errorf("whose folder it is: got %+v, %v", o, err)
 	}
 	data, err := os.ReadFile(filepath.Join(other, "identity.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, "identity.json"), data, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	n, err := Open(soloConfig(dir), hclog.NewNullLogger(), prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
+	requireNoError(t, os.WriteFile(filepath.Join(dir, "identity.json"), data, 0o600))
+	n, err := open(soloConfig(dir))
+	requireNoError(t, err)
 	defer n.Close()
 	err = n.Run(t.Context(), func(ctx context.Context, _ cluster.Term) error { <-ctx.Done(); return nil })
 	wantErr(t, err, "two folders were mixed")
@@ -160,9 +146,7 @@ func TestNodeOfMixedFoldersRefusesToServe(t *testing.T) {
 func TestStoreIsMeasuredFromTheStart(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	n, err := Open(soloConfig(filepath.Join(t.TempDir(), "data")), hclog.NewNullLogger(), reg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	defer n.Close()
 	if got, err := testutil.GatherAndCount(reg, "scomconnector_store_write_duration_seconds"); err != nil || got != 1 {
 		t.Errorf("series: got %d, %v, want 1", got, err)
@@ -190,21 +174,13 @@ func TestEndedStartIsFinishedByTheNextOne(t *testing.T) {
 	// What a kill leaves between the making of the store and that of the identity.
 	dir := filepath.Join(t.TempDir(), "data")
 	f, err := folder.Open(soloConfig(dir).folderOptions(hclog.NewNullLogger()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(f.OpenStore(), f.Close(time.Second)); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, "raft", "raft.db.new"), []byte("half"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
+	requireNoError(t, errors.Join(f.OpenStore(), f.Close(time.Second)))
+	requireNoError(t, os.WriteFile(filepath.Join(dir, "raft", "raft.db.new"), []byte("half"), 0o600))
 	solo(t, dir, func(_ *Node, term cluster.Term) { commitN(t, term, 0, 3) })
 	// What it leaves while raft removes an old snapshot, or makes a new one.
 	for _, name := range []string{"1-1-1", "9-9-9.tmp"} {
-		if err := os.MkdirAll(filepath.Join(dir, "raft", "snapshots", name), 0o700); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, os.MkdirAll(filepath.Join(dir, "raft", "snapshots", name), 0o700))
 	}
 	solo(t, dir, func(n *Node, _ cluster.Term) {
 		if got := count(n); got != 3 {
@@ -220,6 +196,28 @@ func FuzzReadFrame(f *testing.F) {
 		var g greeting
 		if err := peer.ReadFrame(strings.NewReader(string(data)), &g); err == nil && len(data) < 4 {
 			t.Error("a frame without a length was read")
+		}
+	})
+}
+
+// A kill or a power cut during a snapshot leaves up to some tens of megabytes each time.
+func TestUnfinishedSnapshotsAndArchivesAreRemovedAtTheStart(t *testing.T) {
+	dir, entries := sample(t)
+	snapshot := filepath.Join(dir, "raft", "snapshots", "2-100-1766000000000.tmp")
+	whole := filepath.Join(dir, "archive", "epoch-2-20260102T030405Z-primary.state")
+	unfinished := filepath.Join(dir, "archive", "epoch-3-20260102T030405Z-primary.state.new")
+	for _, path := range []string{filepath.Join(snapshot, "state.bin"), whole, unfinished} {
+		requireNoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
+		requireNoError(t, os.WriteFile(path, make([]byte, 1<<10), 0o600))
+	}
+	solo(t, dir, func(n *Node, _ cluster.Term) {
+		for path, wantKept := range map[string]bool{snapshot: false, whole: true, unfinished: false} {
+			if _, err := os.Stat(path); (err == nil) != wantKept {
+				t.Errorf("%s: got %v, want it kept: %v", path, err, wantKept)
+			}
+		}
+		if got := count(n); got != entries {
+			t.Errorf("%d of %d entries are left", got, entries)
 		}
 	})
 }

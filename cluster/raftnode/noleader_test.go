@@ -124,9 +124,7 @@ func TestNodesThatLackDataNameTheCureWhenNobodyCanBeElected(t *testing.T) {
 						t.Error("takeover without force: it was not refused")
 					}
 				}
-				if err := cl.TakeOver(ctx, c.on, "alice", c.force); err != nil {
-					t.Fatalf("takeover: %v", err)
-				}
+				requireNoError(t, cl.TakeOver(ctx, c.on, "alice", c.force))
 				for _, m := range c.shape {
 					if cl.Node(m.NodeID) == nil {
 						cl.Start(m.NodeID)
@@ -153,9 +151,7 @@ func TestPairAvailabilityTakesOverFromALeaderThatCameBackWithoutItsNewestData(t 
 		t.Run(name, func(t *testing.T) {
 			pair(t, "availability", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 				old := snapshots(c, b, 2, "primary")["primary"]
-				if err := c.Node("primary").Transfer(t.Context(), "primary", askedFor); err != nil {
-					t.Fatal(err)
-				}
+				mustTransfer(t, c.Node("primary"), "primary")
 				mustSet(t, c.Node("primary"), "newest")
 				c.AwaitSameState(time.Second)
 				b.MayTakeOver = func(string) error { return errAnswers }
@@ -173,9 +169,7 @@ func TestPairAvailabilityTakesOverFromALeaderThatCameBackWithoutItsNewestData(t 
 				}
 				c.AwaitVoters(2, 20*time.Second)
 				c.AwaitSameState(time.Second)
-				if got := c.Node("primary").View().State.ManagementGroup(); got != "newest" {
-					t.Errorf("the newest entry: got %q", got)
-				}
+				wantValue(t, c.Node("primary"), "newest")
 			})
 		})
 	}
@@ -186,7 +180,7 @@ func TestPairAvailabilityTakesOverFromALeaderThatCameBackWithoutItsNewestData(t 
 func TestNodeThatCannotReadTheClaimsIsNoLeaderAndCanTakeOver(t *testing.T) {
 	pair(t, "claim", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		c.Crash("secondary")
-		c.Eventually(10*time.Second, "the primary goes on alone", func() bool { v := c.Node("primary").View(); return v.Leading && v.Token.Epoch.Number == 2 })
+		awaitEpoch(c, "primary", 2, 10*time.Second)
 		mustSet(t, c.Node("primary"), "alone")
 		synctest.Sleep(time.Second)
 		c.Crash("primary")
@@ -200,9 +194,7 @@ func TestNodeThatCannotReadTheClaimsIsNoLeaderAndCanTakeOver(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if err := c.TakeOver(ctx, "primary", "alice", true); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, c.TakeOver(ctx, "primary", "alice", true))
 		if got := c.Node("primary").View(); !got.Leading || got.WaitingFor != "" || got.State.ManagementGroup() != "alone" {
 			t.Errorf("afterwards: leading %v, waiting %q, %q", got.Leading, got.WaitingFor, got.State.ManagementGroup())
 		}

@@ -39,14 +39,10 @@ func TestOlderCopyForgetsWhatItKnewOfOthers(t *testing.T) {
 		c.AwaitLeader(20 * time.Second)
 		c.AwaitVoters(2, 20*time.Second)
 		if c.AwaitLeader(time.Second) == "secondary" {
-			if err := c.Node("primary").Transfer(t.Context(), "primary", askedFor); err != nil {
-				t.Fatal(err)
-			}
+			mustTransfer(t, c.Node("primary"), "primary")
 		}
 		replace("secondary", empty)
-		if err := c.Node("secondary").Transfer(t.Context(), "secondary", askedFor); err != nil {
-			t.Fatal(err)
-		}
+		mustTransfer(t, c.Node("secondary"), "secondary")
 		replace("primary", old)
 	})
 }
@@ -55,28 +51,20 @@ func TestOlderCopyOfASoleVoterDoesNotLeadBesideTheLeader(t *testing.T) {
 	for _, timing := range []string{"fast", "lan"} {
 		bubble(t, clustertest.Three, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 			b.Timing = timing
-			b.Disk("primary").SetBootstrapMark()
-			c.Start("primary")
-			c.AwaitLeader(10 * time.Second)
+			formAlone(c, b)
 			c.Crash("primary")
 			old := b.Disk("primary").Clone()
 			c.Start()
 			c.AwaitLeader(20 * time.Second)
 			c.AwaitVoters(3, 10*time.Second)
-			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-			defer cancel()
-			if err := c.Node("secondary").Transfer(ctx, "secondary", askedFor); err != nil {
-				t.Fatal(err)
-			}
+			mustTransfer(t, c.Node("secondary"), "secondary")
 			mustSet(t, c.Node("secondary"), "newest")
 			c.Crash("primary")
 			b.SetDisk("primary", old)
 			c.Start("primary")
 			c.AwaitVoters(3, 20*time.Second)
 			c.AwaitSameState(time.Second)
-			if got := c.Node("primary").View().State.ManagementGroup(); got != "newest" {
-				t.Errorf("management group: got %q", got)
-			}
+			wantValue(t, c.Node("primary"), "newest")
 		})
 	}
 }
@@ -86,10 +74,7 @@ func TestOlderCopyDoesNotUseAClaimOnceMore(t *testing.T) {
 	pair(t, "claim", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		alone := func(epoch uint64) {
 			c.Crash("primary")
-			c.Eventually(10*time.Second, "the secondary goes on alone", func() bool {
-				v := c.Node("secondary").View()
-				return v.Leading && v.Token.Epoch.Number == epoch
-			})
+			awaitEpoch(c, "secondary", epoch, 10*time.Second)
 		}
 		alone(2)
 		c.Crash("secondary")
@@ -111,14 +96,10 @@ func TestOlderCopyDoesNotUseAClaimOnceMore(t *testing.T) {
 		}
 		c.Start("primary")
 		synctest.Sleep(5 * time.Second)
-		if err := c.TakeOver(t.Context(), "primary", "alice", true); err != nil { // whose vote the other one would need is gone
-			t.Fatal(err)
-		}
+		requireNoError(t, c.TakeOver(t.Context(), "primary", "alice", true)) // whose vote the other one would need is gone
 		c.AwaitVoters(2, 30*time.Second)
 		c.AwaitSameState(time.Second)
-		if got := c.Node("secondary").View().State.ManagementGroup(); got != "newest" {
-			t.Errorf("the newest entry: got %q", got)
-		}
+		wantValue(t, c.Node("secondary"), "newest")
 	})
 }
 
@@ -128,9 +109,7 @@ func TestNodeThatYieldsToAnOlderCopyOfItsLeaderHandsOver(t *testing.T) {
 	for what, starts := range map[string]int{"at a start number that was another process's": 1, "unnoticed": 2} {
 		t.Run(what, func(t *testing.T) {
 			pair(t, "operator", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
-				if err := c.Node("primary").Transfer(t.Context(), "secondary", askedFor); err != nil {
-					t.Fatal(err)
-				}
+				mustTransfer(t, c.Node("primary"), "secondary")
 				c.AwaitSameState(time.Second)
 				c.Crash("secondary")
 				old := b.Disk("secondary").Clone()
@@ -138,11 +117,9 @@ func TestNodeThatYieldsToAnOlderCopyOfItsLeaderHandsOver(t *testing.T) {
 				elected := c.AwaitLeader(20 * time.Second)
 				c.AwaitVoters(2, 10*time.Second)
 				if elected != "secondary" { // either node may win, and the story needs the secondary to lead last
-					if err := c.Node("secondary").Transfer(t.Context(), "secondary", askedFor); err != nil {
-						t.Fatal(err)
-					}
+					mustTransfer(t, c.Node("secondary"), "secondary")
 				}
-				mustPropose(t, c.Node("secondary"), state.Commit{Pipeline: "p", Parked: []state.Parked{{Key: alert.ID{1}, At: time.Now(), Reason: "x"}}})
+				mustPropose(t, c.Node("secondary"), parkedCommit())
 				c.AwaitSameState(time.Second)
 				c.Crash("primary")
 				c.Crash("secondary")
@@ -154,9 +131,7 @@ func TestNodeThatYieldsToAnOlderCopyOfItsLeaderHandsOver(t *testing.T) {
 					c.Start("secondary")
 				}
 				c.AllowOverlap(true)
-				if err := c.TakeOver(t.Context(), "secondary", "alice", true); err != nil {
-					t.Fatal(err)
-				}
+				requireNoError(t, c.TakeOver(t.Context(), "secondary", "alice", true))
 				for i := range 10 { // past what the other one has
 					mustSet(t, c.Node("secondary"), "alone "+strconv.Itoa(i))
 				}
@@ -164,9 +139,7 @@ func TestNodeThatYieldsToAnOlderCopyOfItsLeaderHandsOver(t *testing.T) {
 				c.AwaitVoters(2, time.Minute)
 				c.AllowOverlap(false)
 				c.AwaitSameState(10 * time.Second)
-				if !c.Node("secondary").View().State.HasParked("p", alert.ID{1}) {
-					t.Error("the parked entry that only the node that yielded had is lost")
-				}
+				wantParked(t, c.Node("secondary"))
 				if got := len(c.Node("primary").View().Archives); got != 1 {
 					t.Errorf("archives of the node that yielded: got %d", got)
 				}
@@ -218,7 +191,7 @@ func TestNodeRejoinsAnOlderCopyThatLeadsWithoutIt(t *testing.T) {
 				write(story.abandoned)
 				c.Start(story.kept)
 				c.AwaitVoters(len(story.shape), 30*time.Second)
-				mustPropose(t, c.Node("primary"), state.Commit{Pipeline: "p", Parked: []state.Parked{{Key: alert.ID{1}, At: time.Now(), Reason: "x"}}})
+				mustPropose(t, c.Node("primary"), parkedCommit())
 				c.AwaitSameState(10 * time.Second)
 
 				if !story.keptRuns {

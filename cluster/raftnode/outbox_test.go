@@ -85,32 +85,34 @@ func TestABurstThroughAllNodesAtOnceIsAcceptedOnce(t *testing.T) {
 	})
 }
 
-func TestYieldHandsOverRequestsOnce(t *testing.T) {
+// The winner commits what only the yielding side has, before that side is wiped.
+func TestYieldHandsOverParkedEntriesSettingsAndEachRequestOnce(t *testing.T) {
 	pair(t, "operator", func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
+		mustPropose(t, c.Node("primary"), state.SetConfig{Text: []byte("one"), At: time.Now()})
 		common := request("primary", 1)
-		if res, err := accept(t, c.Node("primary"), common, 9); err != nil || res.Err != nil {
-			t.Fatal(res.Err, err)
-		}
+		mustPropose(t, c.Node("primary"), state.Accept{Request: common, MaxEntries: 9, MaxBytes: 1 << 20})
 		c.AwaitSameState(time.Second)
 		c.Isolate("primary")
 		synctest.Sleep(5 * time.Second)
+		mustPropose(t, c.Node("primary"), state.SetConfig{ExpectedVersion: 1, Text: []byte("two"), At: time.Now()})
+		mustPropose(t, c.Node("primary"), parkedCommit())
 		for i := 2; i <= 3; i++ {
-			if res, err := accept(t, c.Node("primary"), request("primary", i), 9); err != nil || res.Err != nil {
-				t.Fatal(res.Err, err)
-			}
+			mustPropose(t, c.Node("primary"), state.Accept{Request: request("primary", i), MaxEntries: 9, MaxBytes: 1 << 20})
 		}
 		mustPropose(t, c.Node("primary"), state.Settle{
 			At:      time.Now(),
 			Results: []state.RequestResult{{ID: "primary-3", Outcome: state.RequestRejected, Reason: "not allowed"}},
 		})
 		c.AllowOverlap(true)
-		if err := c.Node("secondary").(cluster.MemberAdmin).TakeOver(t.Context(), "alice", false); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, c.TakeOver(t.Context(), "secondary", "alice", false))
 		mustPropose(t, c.Node("secondary"), state.Settle{At: time.Now(), Results: []state.RequestResult{{ID: common.ID, Outcome: state.RequestDone}}})
 		c.Heal("primary")
-		c.AwaitVoters(2, time.Minute)
-		c.AwaitSameState(5 * time.Second)
+		c.AwaitVoters(2, 10*time.Second)
+		c.AwaitSameState(time.Second)
+		wantParked(t, c.Node("secondary"))
+		if st := c.Node("secondary").View().State; string(st.Config().Text) != "two" || len(st.Notes()) == 0 {
+			t.Errorf("got the settings %q and the notes %+v, want the yielding side's and a note", st.Config().Text, st.Notes())
+		}
 		for _, id := range []string{"primary", "secondary"} {
 			st := c.Node(id).View().State
 			waiting, parked := st.Outbox(9), st.ParkedRequests()

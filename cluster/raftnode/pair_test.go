@@ -24,18 +24,6 @@ func leadsNot(t *testing.T, c *clustertest.Cluster, id, how string) {
 	}
 }
 
-// pair is a running strict pair.
-func pair(t *testing.T, takeover string, f func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory)) {
-	t.Helper()
-	bubble(t, clustertest.Pair, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
-		b.PairTakeover = takeover
-		c.Start()
-		c.AwaitLeader(10 * time.Second)
-		c.AwaitVoters(2, 10*time.Second)
-		f(t, c, b)
-	})
-}
-
 // errAnswers is what a node says that finds its sibling alive.
 var errAnswers = errors.New("the other node answers at its Url")
 
@@ -49,17 +37,6 @@ func eachTakeover(t *testing.T, f func(t *testing.T, takeover string)) {
 
 func voters(c *clustertest.Cluster, id string) int { return c.Node(id).Health().Voters }
 
-func mustSetWithin(t *testing.T, n cluster.Coordinator, name string, within time.Duration) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), within)
-	defer cancel()
-	start := time.Now()
-	if err := set(ctx, n, name); err != nil {
-		t.Fatalf("propose %q within %v: %v", name, within, err)
-	}
-	t.Logf("%q was committed after %v", name, time.Since(start))
-}
-
 func TestPairFollowerKilledLeaderGoesOnWithinItsLease(t *testing.T) {
 	eachTakeover(t, func(t *testing.T, mode string) {
 		pair(t, mode, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
@@ -71,9 +48,7 @@ func TestPairFollowerKilledLeaderGoesOnWithinItsLease(t *testing.T) {
 			c.Start("secondary")
 			c.AwaitVoters(2, 5*time.Second)
 			c.AwaitSameState(time.Second)
-			if got := c.AwaitLeader(time.Second); got != "primary" {
-				t.Errorf("leader: got %s", got)
-			}
+			wantLeader(t, c, "primary", time.Second)
 		})
 	})
 }
@@ -87,9 +62,7 @@ func TestPairLinkCutLeaderGoesOnAndTakesTheOtherBack(t *testing.T) {
 			c.Heal("secondary")
 			c.AwaitVoters(2, 5*time.Second)
 			c.AwaitSameState(time.Second)
-			if got := c.AwaitLeader(time.Second); got != "primary" {
-				t.Errorf("leader: got %s", got)
-			}
+			wantLeader(t, c, "primary", time.Second)
 		})
 	})
 }
@@ -116,12 +89,8 @@ func TestPairFollowersDiskFullLeaderGoesOn(t *testing.T) {
 func TestPairPlannedStopHandsOverAndDemotesTheOneThatStopped(t *testing.T) {
 	eachTakeover(t, func(t *testing.T, mode string) {
 		pair(t, mode, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
-			if err := c.Stop("primary"); err != nil {
-				t.Errorf("stop: %v", err)
-			}
-			if got := c.AwaitLeader(time.Second); got != "secondary" {
-				t.Errorf("leader: got %s", got)
-			}
+			requireNoError(t, c.Stop("primary"))
+			wantLeader(t, c, "secondary", time.Second)
 			mustSetWithin(t, c.Node("secondary"), "alone", 2500*time.Millisecond)
 			if cause := c.Node("secondary").View().State.LeaderChanges()[0].Cause; mode != "claim" && cause != string(cluster.CauseStop) {
 				t.Errorf("cause of the change: got %q, want %q", cause, cluster.CauseStop)
@@ -143,9 +112,7 @@ func TestPairOperatorModeLeaderLostStaysDownUntilTakeoverAndTheOldLeaderYields(t
 			t.Fatalf("the survivor: leader %q, outlook %+v, want none, and a takeover offered", v.Leader, v.TakeoverPreview)
 		}
 		c.AllowOverlap(true)
-		if err := s.(cluster.MemberAdmin).TakeOver(t.Context(), "alice", false); err != nil {
-			t.Fatalf("takeover: %v", err)
-		}
+		requireNoError(t, c.TakeOver(t.Context(), "secondary", "alice", false))
 		mustSetWithin(t, s, "survivor", time.Second)
 		change := s.View().State.LeaderChanges()[0]
 		if change.Cause != string(cluster.CauseTakeover) || !strings.Contains(change.Reason, "alice") || change.Token.Epoch.Number != 2 {
@@ -155,16 +122,12 @@ func TestPairOperatorModeLeaderLostStaysDownUntilTakeoverAndTheOldLeaderYields(t
 		c.AwaitVoters(2, 10*time.Second)
 		c.AllowOverlap(false)
 		c.AwaitSameState(time.Second)
-		if got := c.AwaitLeader(time.Second); got != "secondary" {
-			t.Errorf("leader: got %s", got)
-		}
+		wantLeader(t, c, "secondary", time.Second)
 		p := c.Node("primary").View()
 		if len(p.Archives) != 1 || p.Archives[0].Epoch.Number != 1 {
 			t.Errorf("archives of the node that yielded: got %+v", p.Archives)
 		}
-		if got := s.View().State.ManagementGroup(); got != "survivor" {
-			t.Errorf("management group: got %q", got)
-		}
+		wantValue(t, s, "survivor")
 	})
 }
 
@@ -187,9 +150,7 @@ func TestPairAvailabilityTakesOverAfterItsPatience(t *testing.T) {
 		c.Start("primary")
 		c.AwaitVoters(2, 10*time.Second)
 		c.AwaitSameState(time.Second)
-		if got := c.AwaitLeader(time.Second); got != "secondary" {
-			t.Errorf("leader: got %s", got)
-		}
+		wantLeader(t, c, "secondary", time.Second)
 	})
 }
 
@@ -246,49 +207,8 @@ func TestPairAvailabilityBothPublishWhileTheLinkIsCutAndOneYieldsAfter(t *testin
 		c.AwaitVoters(2, 10*time.Second)
 		c.AllowOverlap(false)
 		c.AwaitSameState(time.Second)
-		if got := c.AwaitLeader(time.Second); got != "secondary" {
-			t.Errorf("leader: got %s", got)
-		}
+		wantLeader(t, c, "secondary", time.Second)
 	})
-}
-
-// What the yielding side alone has is committed by the winner before it is wiped.
-func TestYieldHandsOverParkedEntriesAndSettings(t *testing.T) {
-	pair(t, "operator", func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
-		p, s := c.Node("primary"), c.Node("secondary")
-		mustPropose(t, p, state.SetConfig{Text: []byte("one"), Author: "x", At: time.Now()})
-		c.AwaitSameState(time.Second)
-		c.Isolate("primary")
-		synctest.Sleep(5 * time.Second)
-		mustPropose(t, p, state.SetConfig{ExpectedVersion: 1, Text: []byte("two"), Author: "made alone", At: time.Now()})
-		mustPropose(t, p, state.Commit{Pipeline: "a", Parked: []state.Parked{{Key: [16]byte{7}, At: time.Now(), Reason: "refused while alone", Payload: []byte("x")}}})
-		c.AllowOverlap(true)
-		if err := s.(cluster.MemberAdmin).TakeOver(t.Context(), "alice", false); err != nil {
-			t.Fatal(err)
-		}
-		c.Heal("primary")
-		c.AwaitVoters(2, 10*time.Second)
-		c.AwaitSameState(time.Second)
-		st := c.Node("secondary").View().State
-		if got := string(st.Config().Text); got != "two" {
-			t.Errorf("settings in use: got %q, want those that only the yielding side changed", got)
-		}
-		if !st.HasParked("a", [16]byte{7}) {
-			t.Error("the parked entry is lost")
-		}
-		if len(st.Notes()) == 0 {
-			t.Error("there is no note about what happened")
-		}
-	})
-}
-
-func mustPropose(t *testing.T, n cluster.Coordinator, op state.Op) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	if res, err := n.Propose(ctx, op); err != nil || res.Err != nil {
-		t.Fatalf("propose %T: %v, %v", op, err, res.Err)
-	}
 }
 
 // Killed between its decision and its first term, the node finishes what it has begun.
@@ -305,9 +225,7 @@ func TestTakeoverInterruptedByAKillIsFinishedAtTheNextStart(t *testing.T) {
 		c.Crash("secondary")
 		b.Disk("secondary").Heal()
 		c.Start("secondary")
-		if got := c.AwaitLeader(30 * time.Second); got != "secondary" {
-			t.Errorf("leader: got %s", got)
-		}
+		wantLeader(t, c, "secondary", 30*time.Second)
 		c.Start("primary")
 		c.AwaitVoters(2, 10*time.Second)
 		c.AwaitSameState(time.Second)
@@ -319,10 +237,7 @@ func TestStartNumberDoesNotGoBackWhenANodeStartsFromNothing(t *testing.T) {
 	pair(t, "claim", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		alone := func(lost, other string, epoch uint64) {
 			c.Crash(lost)
-			c.Eventually(10*time.Second, other+" goes on alone", func() bool {
-				v := c.Node(other).View()
-				return v.Leading && v.Token.Epoch.Number == epoch
-			})
+			awaitEpoch(c, other, epoch, 10*time.Second)
 		}
 		var old *clustertest.Disk
 		for epoch := uint64(2); epoch <= 4; epoch++ {
@@ -350,15 +265,10 @@ func TestStartNumberDoesNotGoBackWhenANodeStartsFromNothing(t *testing.T) {
 func TestNodeThatFormedTheClusterAsksBeforeItLeadsAgain(t *testing.T) {
 	pair(t, "claim", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		c.Isolate("primary")
-		c.Eventually(10*time.Second, "the primary goes on alone", func() bool {
-			v := c.Node("primary").View()
-			return v.Leading && v.Token.Epoch.Number == 2
-		})
+		awaitEpoch(c, "primary", 2, 10*time.Second)
 		synctest.Sleep(5 * time.Second)
 		c.AllowOverlap(true)
-		if err := c.TakeOver(t.Context(), "secondary", "alice", true); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, c.TakeOver(t.Context(), "secondary", "alice", true))
 		b.JumpClock("primary", time.Hour) // its term ends
 		c.Eventually(5*time.Second, "the term ends", func() bool { return !c.Node("primary").View().Leading })
 		leadsNot(t, c, "primary", "again beside the node whose claim stands")

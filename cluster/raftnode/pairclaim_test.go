@@ -13,18 +13,6 @@ import (
 	"scomconnector/cluster/state"
 )
 
-func TestPairClaimLeaderLostFollowerClaimsAndNeverTwoLead(t *testing.T) {
-	pair(t, "claim", func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
-		c.Crash("primary")
-		start := time.Now()
-		c.AwaitLeader(10*time.Second, "primary")
-		t.Logf("took over after %v", time.Since(start))
-		c.Start("primary")
-		c.AwaitVoters(2, 10*time.Second)
-		c.AwaitSameState(time.Second)
-	})
-}
-
 func TestPairClaimShareOutOfReachLeaderStopsFollowerGoesOn(t *testing.T) {
 	pair(t, "claim", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		b.Claims.SetUnreachable("primary", true)
@@ -84,9 +72,7 @@ func TestPairClaimOperatorsForceGoesPastAClaimThatIsNeverUsed(t *testing.T) {
 		if err := c.TakeOver(ctx, "secondary", "alice", false); !errors.Is(err, cluster.ErrForceRequired) {
 			t.Errorf("takeover without force: got %v, want ErrWarned", err)
 		}
-		if err := c.TakeOver(ctx, "secondary", "alice", true); err != nil {
-			t.Fatalf("takeover with force: %v", err)
-		}
+		requireNoError(t, c.TakeOver(ctx, "secondary", "alice", true))
 		b.Claims.LoseResponses("primary", false)
 		c.AllowOverlap(true)
 		c.Start("primary")
@@ -105,9 +91,7 @@ func TestPairClaimOperatorsTakeoverMakesTheClaim(t *testing.T) {
 		b.Claims.SetUnreachable("primary", true)
 		c.Isolate("primary")
 		synctest.Sleep(5 * time.Second)
-		if err := c.TakeOver(t.Context(), "secondary", "alice", false); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, c.TakeOver(t.Context(), "secondary", "alice", false))
 		b.Claims.SetUnreachable("primary", false)
 		leadsNot(t, c, "primary", "while the one that has taken over leads")
 		c.Heal("primary")

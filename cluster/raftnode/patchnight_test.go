@@ -51,9 +51,7 @@ func TestPairAvailabilityTakesOverAfterItsOwnRestart(t *testing.T) {
 			pair(t, "availability", func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
 				mustSet(t, c.Node("primary"), "before")
 				for _, id := range []string{way.back, way.later} {
-					if err := way.end(c, id); err != nil {
-						t.Fatal(err)
-					}
+					requireNoError(t, way.end(c, id))
 					synctest.Sleep(way.between)
 				}
 				c.Start(way.back)

@@ -77,9 +77,7 @@ func TestSeveralMachinesNeedTLS(t *testing.T) {
 	c.Members = slices.Clone(c.Members)
 	c.Members[1].ClusterAddress = "scomc2.contoso.com:8086"
 	_, err := raftnode.Open(c, hclog.NewNullLogger(), prometheus.NewRegistry())
-	if err == nil || !strings.Contains(err.Error(), "ClusterTls") {
-		t.Errorf("got %v, want a refusal that names ClusterTls", err)
-	}
+	wantErr(t, err, "ClusterTls")
 }
 
 func TestSettingsFaultsAreReportedTogether(t *testing.T) {

@@ -40,9 +40,7 @@ func split(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 	mustSetWithin(t, c.Node("secondary"), "in epoch 1", 20*time.Second)
 	c.Crash("witness")
 	time.Sleep(5 * time.Second)
-	if err := c.TakeOver(t.Context(), "secondary", "alice", true); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, c.TakeOver(t.Context(), "secondary", "alice", true))
 	mustSet(t, c.Node("secondary"), "in epoch 2")
 	takenIn(t, c, b, "witness", 2)
 }
@@ -72,9 +70,7 @@ func TestNodeThatHoldsNothingIsTakenInAgainWhenItsLeaderIsGone(t *testing.T) {
 		c.Crash("secondary")
 		c.AllowOverlap(true)
 		// Its epoch counts less than the witness's.
-		if err := c.TakeOver(t.Context(), "primary", "alice", true); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, c.TakeOver(t.Context(), "primary", "alice", true))
 		b.Net.Heal("witness", "primary")
 		c.AwaitVoters(2, time.Minute)
 		c.AwaitSameState(10 * time.Second)
@@ -97,9 +93,7 @@ func TestNodeThatHoldsNothingWaitsForALargeSnapshot(t *testing.T) {
 		c.AwaitSameState(10 * time.Second)
 		c.Crash("primary")
 		synctest.Sleep(5 * time.Second)
-		if err := c.TakeOver(t.Context(), "secondary", "alice", true); err != nil { // leaves a snapshot, and no log
-			t.Fatal(err)
-		}
+		requireNoError(t, c.TakeOver(t.Context(), "secondary", "alice", true)) // leaves a snapshot, and no log
 		b.Wipe("primary")
 		b.Disk("primary").SetDelay(80 * time.Millisecond)
 		c.Start("primary")
@@ -114,9 +108,7 @@ func TestNodeThatHoldsNothingWaitsForALargeSnapshot(t *testing.T) {
 
 func TestNodeThatHoldsNothingIsTakenInByAnotherClusterWhenItsOwnIsGone(t *testing.T) {
 	bubble(t, clustertest.Three, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
-		b.Disk("primary").SetBootstrapMark()
-		c.Start("primary")
-		c.AwaitLeader(time.Minute)
+		formAlone(c, b)
 		takenIn(t, c, b, "witness", 1)
 		c.Crash("primary")
 		b.Wipe("primary")
@@ -138,9 +130,7 @@ func TestPrimaryThatHoldsNothingFormsANewClusterWhenItsOwnIsGone(t *testing.T) {
 	pair(t, "operator", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		c.Crash("primary")
 		synctest.Sleep(5 * time.Second)
-		if err := c.TakeOver(t.Context(), "secondary", "alice", true); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, c.TakeOver(t.Context(), "secondary", "alice", true))
 		b.Wipe("primary")
 		takenIn(t, c, b, "primary", 2)
 		c.Crash("secondary")
@@ -157,16 +147,12 @@ func TestPrimaryThatHoldsNothingFormsANewClusterWhenItsOwnIsGone(t *testing.T) {
 func TestNodeThatHoldsNothingYetDoesNotTakeOver(t *testing.T) {
 	bubble(t, clustertest.Pair, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		b.PairTakeover = "operator"
-		b.Disk("primary").SetBootstrapMark()
-		c.Start("primary")
-		c.AwaitLeader(20 * time.Second)
+		formAlone(c, b)
 		b.Disk("secondary").SetDelay(3 * time.Second)
 		c.Start("secondary")
 		c.Eventually(20*time.Second, "the secondary is taken in", func() bool { return suffrage(c, "secondary") != "none" })
 		c.Crash("primary")
-		if err := c.TakeOver(t.Context(), "secondary", "alice", true); err == nil || !strings.Contains(err.Error(), "no data to continue with") {
-			t.Errorf("takeover: got %v, want it refused", err)
-		}
+		wantErr(t, c.TakeOver(t.Context(), "secondary", "alice", true), "no data to continue with")
 		b.Disk("secondary").Heal()
 		c.Start("primary")
 		c.AwaitVoters(2, time.Minute)
@@ -179,9 +165,7 @@ func TestNodeThatHoldsOnlyTheBeginningOfTheLogNeverLeads(t *testing.T) {
 	for _, takeover := range []string{"operator", "claim", "availability"} {
 		bubble(t, clustertest.Pair, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 			b.PairTakeover = takeover
-			b.Disk("primary").SetBootstrapMark()
-			c.Start("primary")
-			c.AwaitLeader(20 * time.Second)
+			formAlone(c, b)
 			for i := range 100 {
 				mustSet(t, c.Node("primary"), "entry "+strconv.Itoa(i))
 			}
@@ -189,9 +173,7 @@ func TestNodeThatHoldsOnlyTheBeginningOfTheLogNeverLeads(t *testing.T) {
 			c.AwaitVoters(2, 10*time.Second)
 			c.AwaitSameState(time.Second)
 			synctest.Sleep(time.Second)
-			if err := c.Node("primary").Transfer(t.Context(), "secondary", askedFor); err != nil {
-				t.Fatal(err)
-			}
+			mustTransfer(t, c.Node("primary"), "secondary")
 			c.Crash("primary")
 			mustSetWithin(t, c.Node("secondary"), "newest", 5*time.Second)
 			b.Wipe("primary")
@@ -210,15 +192,11 @@ func TestNodeThatHoldsOnlyTheBeginningOfTheLogNeverLeads(t *testing.T) {
 				c.Crash("primary")
 				c.Start("primary")
 			}
-			if err := c.TakeOver(t.Context(), "primary", "alice", false); err == nil || !strings.Contains(err.Error(), "only part") {
-				t.Errorf("takeover without force: got %v, want it to say what this node holds", err)
-			}
+			wantErr(t, c.TakeOver(t.Context(), "primary", "alice", false), "only part")
 			c.Start("secondary")
 			c.AwaitVoters(2, time.Minute)
 			c.AwaitSameState(time.Second)
-			if got := c.Node("primary").View().State.ManagementGroup(); got != "newest" {
-				t.Errorf("the newest entry: got %q", got)
-			}
+			wantValue(t, c.Node("primary"), "newest")
 			c.Crash("secondary")
 			if takeover != "operator" { // it has all by now
 				c.Eventually(time.Minute, "the primary takes over", func() bool { return c.Node("primary").View().Leading })
@@ -238,7 +216,7 @@ func TestTakeoverOfANodeThatWasStillBeingFilledNeedsForceAndGetsTheRestFromTheOt
 		for i := range 100 {
 			mustSet(t, c.Node("primary"), "entry "+strconv.Itoa(i))
 		}
-		mustPropose(t, c.Node("primary"), state.Commit{Pipeline: "p", Parked: []state.Parked{{Key: alert.ID{1}, At: time.Now(), Reason: "x"}}})
+		mustPropose(t, c.Node("primary"), parkedCommit())
 		c.AwaitSameState(time.Second)
 		c.Isolate("secondary")
 		c.Eventually(5*time.Second, "the primary goes on alone", func() bool { return c.Node("primary").View().Token.Epoch.Number == 2 })
@@ -259,24 +237,18 @@ func TestTakeoverOfANodeThatWasStillBeingFilledNeedsForceAndGetsTheRestFromTheOt
 			t.Errorf("takeover without force: got %v, want a warning", err)
 		}
 		c.AllowOverlap(true)
-		if err := c.TakeOver(t.Context(), "secondary", "alice", true); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, c.TakeOver(t.Context(), "secondary", "alice", true))
 		c.Start("primary")
 		c.AwaitVoters(2, time.Minute)
 		c.AwaitSameState(10 * time.Second)
-		if !c.Node("secondary").View().State.HasParked("p", alert.ID{1}) {
-			t.Error("the parked entry is lost")
-		}
+		wantParked(t, c.Node("secondary"))
 	})
 }
 
 func TestNodeKilledWhileItIsTakenInIsTakenInAtItsNextStart(t *testing.T) {
 	for d := time.Duration(0); d < 3*time.Second; d += 200 * time.Millisecond { // what it is to be is kept in steps
 		bubble(t, clustertest.Pair, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
-			b.Disk("primary").SetBootstrapMark()
-			c.Start("primary")
-			c.AwaitLeader(20 * time.Second)
+			formAlone(c, b)
 			c.Start("secondary")
 			b.Disk("secondary").SetDelay(400 * time.Millisecond)
 			c.Eventually(20*time.Second, "the secondary is taken in", func() bool { return suffrage(c, "secondary") != "none" })

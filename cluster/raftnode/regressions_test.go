@@ -16,7 +16,7 @@ import (
 
 func TestRaftStartedAnewAppliesNothingTwice(t *testing.T) {
 	three(t, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
-		mustPropose(t, c.Node("primary"), state.Commit{Pipeline: "p", Parked: []state.Parked{{Key: alert.ID{1}, At: time.Now(), Reason: "x"}}})
+		mustPropose(t, c.Node("primary"), parkedCommit())
 		mustPropose(t, c.Node("primary"), state.Unpark{Pipeline: "p", Keys: []alert.ID{{1}}})
 		b.JumpClock("primary", time.Hour) // its raft is restarted
 		synctest.Sleep(time.Second)       // once it has looked
@@ -31,19 +31,15 @@ func TestNodeThatYieldsRightAfterItsStartHandsOverWhatItsLogHolds(t *testing.T) 
 	pair(t, "operator", func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
 		c.Isolate("primary")
 		synctest.Sleep(5 * time.Second)
-		mustPropose(t, c.Node("primary"), state.Commit{Pipeline: "p", Parked: []state.Parked{{Key: alert.ID{1}, At: time.Now(), Reason: "x"}}})
+		mustPropose(t, c.Node("primary"), parkedCommit())
 		c.AllowOverlap(true)
-		if err := c.TakeOver(t.Context(), "secondary", "alice", false); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, c.TakeOver(t.Context(), "secondary", "alice", false))
 		c.Crash("primary")
 		c.Heal("primary")
 		c.Start("primary")
 		c.AwaitVoters(2, 10*time.Second)
 		c.AwaitSameState(time.Second)
-		if !c.Node("secondary").View().State.HasParked("p", alert.ID{1}) {
-			t.Error("the parked entry is lost")
-		}
+		wantParked(t, c.Node("secondary"))
 	})
 }
 
@@ -94,6 +90,7 @@ func TestEpochIsBegunOnceThoughRaftWasStartedAnew(t *testing.T) {
 		c.AwaitLeader(10*time.Second, "primary") // by a takeover, which leaves a snapshot
 		c.Start("primary")
 		c.AwaitVoters(2, 10*time.Second)
+		c.AwaitSameState(time.Second)
 		c.Crash("primary")
 		c.Eventually(5*time.Second, "the secondary goes on alone", func() bool { return c.Node("secondary").View().Token.Epoch.Number == 3 })
 		c.Start("primary")
@@ -126,9 +123,7 @@ func TestClaimOfANodeThatIsKilledBeforeItUsesItIsUsedAtItsNextStart(t *testing.T
 		c.AwaitVoters(2, 20*time.Second)
 		c.AwaitSameState(time.Second)
 		c.Crash("secondary")
-		if got := c.AwaitLeader(10*time.Second, "secondary"); got != "primary" {
-			t.Errorf("leader: got %s", got)
-		}
+		wantLeader(t, c, "primary", 10*time.Second, "secondary")
 		mustSet(t, c.Node("primary"), "alone")
 	})
 }
@@ -145,10 +140,7 @@ func TestClaimThatIsWonLateWaitsForTheLeaderOfTheMeantimeToStop(t *testing.T) {
 			synctest.Sleep(d)
 			b.Claims.SetDelay("secondary", 0)
 			c.Isolate("primary") // two that lead at once are the watch's to find
-			c.Eventually(30*time.Second, "the claim is used", func() bool {
-				v := c.Node("secondary").View()
-				return v.Leading && v.Token.Epoch.Number == 2
-			})
+			awaitEpoch(c, "secondary", 2, 30*time.Second)
 			c.Heal("primary")
 			b.Claims.SetUnreachable("primary", false)
 			c.AwaitVoters(2, time.Minute)
@@ -196,9 +188,7 @@ func TestNodeKilledWhileItTakesOverFormsNoClusterOfItsOwn(t *testing.T) {
 			c.Start("primary")
 			c.AwaitVoters(2, time.Minute)
 			c.AwaitSameState(10 * time.Second)
-			if got := c.Node("secondary").View().State.ManagementGroup(); got != "alone" {
-				t.Errorf("management group: got %q", got)
-			}
+			wantValue(t, c.Node("secondary"), "alone")
 		})
 	}
 }
@@ -210,10 +200,7 @@ func TestRestartInAPairWithClaimsHandsOverNothingAndKeepsACopyUntilItWasTakenIn(
 		archives := func() int { return len(c.Node("primary").View().Archives) }
 		alone := func(epoch uint64) {
 			c.Crash("primary")
-			c.Eventually(10*time.Second, "the secondary goes on alone", func() bool {
-				v := c.Node("secondary").View()
-				return v.Leading && v.Token.Epoch.Number == epoch
-			})
+			awaitEpoch(c, "secondary", epoch, 10*time.Second)
 		}
 		alone(2) // by a takeover
 		c.Start("primary")
@@ -221,7 +208,7 @@ func TestRestartInAPairWithClaimsHandsOverNothingAndKeepsACopyUntilItWasTakenIn(
 		c.AwaitSameState(10 * time.Second)
 		before := len(c.Node("secondary").View().State.Notes())
 		put := archives() // what only it could have had
-		mustPropose(t, c.Node("secondary"), state.Commit{Pipeline: "p", Parked: []state.Parked{{Key: alert.ID{1}, At: time.Now(), Reason: "x"}}})
+		mustPropose(t, c.Node("secondary"), parkedCommit())
 		c.AwaitSameState(time.Second)
 		alone(3) // as the leader
 		mustPropose(t, c.Node("secondary"), state.Unpark{Pipeline: "p", Keys: []alert.ID{{1}}})

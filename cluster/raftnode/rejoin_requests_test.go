@@ -14,9 +14,7 @@ import (
 // back. That copy was made while the Primary was the only voter, so it leads while it is cut off.
 // The function calls use at that time, and returns once the Primary has rejoined.
 func rejoinAfterLeadingOnAnOlderCopy(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory, use func(clustertest.Node)) {
-	b.Disk("primary").SetBootstrapMark()
-	c.Start("primary")
-	c.AwaitLeader(10 * time.Second)
+	formAlone(c, b)
 	c.Crash("primary")
 	old := b.Disk("primary").Clone()
 	c.Start()

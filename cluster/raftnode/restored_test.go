@@ -142,21 +142,17 @@ func TestCloneThatCameWhileTheOriginalWasAwayIsRefusedOnceItIsBack(t *testing.T)
 			t.Errorf("the clone takes part: leader %q", v.Leader)
 		}
 		c.Start("secondary")
-		if got := c.AwaitLeader(10 * time.Second); got != "secondary" {
-			t.Errorf("%s leads once the secondary is back, want the secondary", got)
-		}
+		wantLeader(t, c, "secondary", 10*time.Second)
 	})
 }
 
 func member(t *testing.T, c *clustertest.Cluster, of, id string) cluster.MemberView {
 	t.Helper()
-	for _, m := range c.Node(of).View().Members {
-		if m.NodeID == id {
-			return m
-		}
+	m, known := c.Node(of).View().Member(id)
+	if !known {
+		t.Fatalf("%s knows no %s", of, id)
 	}
-	t.Fatalf("%s knows no %s", of, id)
-	return cluster.MemberView{}
+	return m
 }
 
 func inContact(m cluster.MemberView) bool { return m.Fault == "" && !m.LastContact.IsZero() }

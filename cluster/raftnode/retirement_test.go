@@ -82,9 +82,7 @@ func TestCopyOfThePrimaryDoesNotStopTheSecondary(t *testing.T) {
 		lab.Start("copy")
 		lab.AwaitLeader(2 * time.Minute)
 		s.AllowRetirement("secondary")
-		if err := lab.Remove("copy", "secondary"); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, lab.Remove("copy", "secondary"))
 		continues := func(when string) {
 			time.Sleep(40 * time.Second)
 			if s.KnowsRetired("secondary", "secondary") || s.KnowsRetired("primary", "secondary") {
@@ -218,9 +216,7 @@ func TestNodeThatWasLeftOutShowsAMemberThatWasAddedAgainAsReplaced(t *testing.T)
 		s.AwaitRetirement("witness", time.Second)
 		members := clustertest.Three.WithHost("witness", "new")
 		s.Restart(members, "primary")
-		if err := s.Node("primary").Transfer(t.Context(), "primary", askedFor); err != nil {
-			t.Fatal(err)
-		}
+		mustTransfer(t, s.Node("primary"), "primary")
 		s.Install("new", "witness", members)
 		s.Start("new")
 		s.AwaitVoters(3, time.Minute)
@@ -247,9 +243,7 @@ func TestRunningLeaderIsReplaced(t *testing.T) {
 			if takeover != "availability" { // the old machine continues alone, so nobody adds the new one
 				synctest.Sleep(20 * time.Second)
 				s.AllowOverlap(true)
-				if err := s.TakeOver(t.Context(), "secondary", "alice", true); err != nil {
-					t.Fatal(err)
-				}
+				requireNoError(t, s.TakeOver(t.Context(), "secondary", "alice", true))
 			}
 			s.AwaitRetirement("primary", 30*time.Second)
 			s.AwaitHealthy()

@@ -178,12 +178,8 @@ func (s *schedule) takeOver(id string) {
 }
 
 func (s *schedule) roleOf(id string) cluster.Role {
-	for _, m := range s.shape {
-		if m.NodeID == id {
-			return m.Role
-		}
-	}
-	return ""
+	m, _ := cluster.FindMember(s.shape, id)
+	return m.Role
 }
 
 func (s *schedule) toggleMaintenance(id string) {
@@ -339,12 +335,8 @@ func (s *schedule) spare(id string) bool {
 // epochOf is the epoch that the node's folder is in, applied or not.
 func epochOf(n clustertest.Node) state.Epoch {
 	v := n.View()
-	for _, m := range v.Members {
-		if m.NodeID == v.NodeID {
-			return m.Epoch
-		}
-	}
-	return state.Epoch{}
+	m, _ := v.Member(v.NodeID)
+	return m.Epoch
 }
 
 // replaced starts a node on another disk, and waits until it is a voter like any other.

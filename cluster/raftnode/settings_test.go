@@ -23,7 +23,6 @@ type logged struct {
 
 // One file of two was forgotten: while one node kept to the claims, the other one took over after its patience, and both led. Nobody was told.
 func TestNodesWithOtherSettingsSaySo(t *testing.T) {
-	withWitness := append(slices.Clone(two), cluster.Member{NodeID: "witness", Role: cluster.Witness, ClusterAddress: "witness:8086"})
 	const relaxed, lan = "Timing is relaxed here and lan on ", "Timing is lan here and relaxed on "
 	for name, c := range map[string]struct {
 		members  []cluster.Member

@@ -34,9 +34,7 @@ func TestLeaderThatIsBackWhileItIsAskedDoesNotHoldTheKeeper(t *testing.T) {
 		})
 		until(t, 10*time.Second, "both vote", func() bool { return p.term.Load() != nil && p.Health().Voters == 2 })
 		synctest.Sleep(time.Second)
-		if err := p.Close(); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, p.Close())
 		<-asked
 		inMemoryWith(t, net, primary)
 		until(t, takeoverCheckTimeout, "there is a leader again", s.hasLeader)
@@ -53,13 +51,9 @@ func TestLeaderThatIsBackWhileItIsAskedDoesNotHoldTheKeeper(t *testing.T) {
 // watchdogs end it.
 func TestPairAvailabilityDoesNotTakeOverFromANodeThatAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		net := pipenet.New()
-		p, s := inMemory(t, net, "primary", two...), inMemory(t, net, "secondary", two...)
-		until(t, 10*time.Second, "both vote", func() bool { return p.term.Load() != nil && p.Health().Voters == 2 })
+		p, s := votingPair(t)
 		synctest.Sleep(time.Second)
-		if err := p.raft.inst.Load().raft.Shutdown().Error(); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, p.raft.inst.Load().raft.Shutdown().Error())
 		until(t, 10*time.Second, "the leader has fallen silent", func() bool { return !s.hasLeader() })
 		for range 120 {
 			synctest.Sleep(time.Second)

@@ -61,9 +61,7 @@ func TestTransferEndsWhenItsHeirIsLostBeforeItLeads(t *testing.T) {
 			go func() { done <- n.Transfer(t.Context(), "secondary", askedFor) }()
 			c.Eventually(5*time.Second, "the secondary is elected", func() bool { return c.Node("witness").View().Leader == "secondary" })
 			c.Crash("secondary")
-			if got := c.AwaitLeader(20*time.Second, "secondary"); got != "primary" {
-				t.Fatal(got)
-			}
+			wantLeader(t, c, "primary", 20*time.Second, "secondary")
 			select {
 			case err := <-done:
 				if err == nil || !strings.Contains(err.Error(), "secondary did not become leader, and primary is the leader now") {
@@ -90,13 +88,9 @@ func TestWitnessThatIsAddedVotesBeforeTheLastNodeIsRestarted(t *testing.T) {
 		c.Start("secondary")
 		c.Eventually(20*time.Second, "the secondary votes again", func() bool { return voters(c, "primary") == 2 && suffrage(c, "secondary") == "voter" })
 		synctest.Sleep(10 * time.Second)
-		if got := c.AwaitLeader(time.Second); got != "primary" {
-			t.Fatalf("leader: %s", got)
-		}
+		wantLeader(t, c, "primary", time.Second)
 		began := time.Now()
-		if err := c.Stop("primary"); err != nil {
-			t.Errorf("stop: %v", err)
-		}
+		requireNoError(t, c.Stop("primary"))
 		if took := time.Since(began); took > 6*time.Second {
 			t.Errorf("the old leader stopped after %v", took)
 		}

@@ -1,7 +1,6 @@
 package raftnode_test
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -122,9 +121,7 @@ func TestTimingIsChangedNodeByNode(t *testing.T) {
 
 func restart(t *testing.T, c *clustertest.Cluster, nodeID string) {
 	t.Helper()
-	if err := c.Stop(nodeID); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, c.Stop(nodeID))
 	time.Sleep(2 * time.Second)
 	c.Start(nodeID)
 	c.AwaitSameState(20 * time.Second)
@@ -144,11 +141,7 @@ func TestMixedTimingsNeverGiveTwoLeaders(t *testing.T) {
 							c.AwaitVoters(len(shape), 20*time.Second)
 						}
 					}
-					ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-					defer cancel()
-					if err := c.Node("primary").Transfer(ctx, "primary", cluster.Reason{Cause: cluster.CauseTransfer}); err != nil {
-						t.Fatal(err)
-					}
+					mustTransfer(t, c.Node("primary"), "primary")
 					c.AwaitSameState(10 * time.Second)
 					b.Net.Cut("primary", cutFirst.NodeID)
 					synctest.Sleep(3 * time.Second)

@@ -15,9 +15,7 @@ func TestALargeMessageHasTimeForSlowStart(t *testing.T) {
 		defer near.Close()
 		go io.Copy(io.Discard, far)
 		conn, err := newStream("", func(context.Context, string) (net.Conn, error) { return near, nil }).Dial("", time.Second)
-		if err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, err)
 		for _, c := range []struct{ kilobytes, roundTrips int }{{1, 1}, {64, 4}, {2048, 9}, {1, 1}} {
 			start := time.Now()
 			conn.SetDeadline(start.Add(time.Second))

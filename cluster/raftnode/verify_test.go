@@ -34,10 +34,14 @@ func soloConfig(dir string) Config {
 	}
 }
 
+func open(cfg Config) (*Node, error) {
+	return Open(cfg, hclog.NewNullLogger(), prometheus.NewRegistry())
+}
+
 // solo runs f while a single node leads on the folder.
 func solo(t testing.TB, dir string, f func(n *Node, term cluster.Term)) {
 	t.Helper()
-	n, err := Open(soloConfig(dir), hclog.NewNullLogger(), prometheus.NewRegistry())
+	n, err := open(soloConfig(dir))
 	if err != nil {
 		t.Fatalf("open: %v", err)
 	}
@@ -107,18 +111,14 @@ func hashes(t testing.TB, dir string) map[string]string {
 		got[filepath.ToSlash(strings.TrimPrefix(path, dir))] = fmt.Sprintf("%x", sha256.Sum256(data))
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	return got
 }
 
 func copyDir(t testing.TB, from string) string {
 	t.Helper()
 	to := filepath.Join(t.TempDir(), "copy")
-	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, os.CopyFS(to, os.DirFS(from)))
 	return to
 }
 
@@ -126,7 +126,7 @@ func copyDir(t testing.TB, from string) string {
 func openDamaged(t testing.TB, dir string) error {
 	t.Helper()
 	before := hashes(t, dir)
-	n, err := Open(soloConfig(dir), hclog.NewNullLogger(), prometheus.NewRegistry())
+	n, err := open(soloConfig(dir))
 	if err == nil {
 		n.Close()
 		return nil
@@ -163,9 +163,7 @@ func TestDamagedFolderStartsWholeOrNotAtAll(t *testing.T) {
 	}
 	snap := strings.TrimPrefix(snaps[0], dir)
 	info, err := os.Stat(filepath.Join(dir, db))
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	truncate := func(path string, size int64) func(string) error {
 		return func(d string) error { return os.Truncate(filepath.Join(d, path), size) }
 	}
@@ -199,9 +197,7 @@ func TestDamagedFolderStartsWholeOrNotAtAll(t *testing.T) {
 	for name, damage := range cases {
 		t.Run(name, func(t *testing.T) {
 			d := copyDir(t, dir)
-			if err := damage(d); err != nil {
-				t.Fatal(err)
-			}
+			requireNoError(t, damage(d))
 			if openDamaged(t, d) == nil {
 				t.Error("the node started")
 			}
@@ -209,9 +205,7 @@ func TestDamagedFolderStartsWholeOrNotAtAll(t *testing.T) {
 	}
 	for size := int64(0); size < info.Size(); size += 4096 {
 		d := copyDir(t, dir)
-		if err := os.Truncate(filepath.Join(d, db), size+size/4096%4096); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, os.Truncate(filepath.Join(d, db), size+size/4096%4096))
 		wholeOrRefused(t, d, entries, fmt.Sprintf("raft.db cut at %d", size))
 	}
 }
@@ -234,15 +228,11 @@ func TestFlippedBitsStartWholeOrNotAtAll(t *testing.T) {
 		name := files[rng.IntN(len(files))]
 		path := filepath.Join(work, name)
 		whole, err := os.ReadFile(filepath.Join(dir, name))
-		if err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, err)
 		broken := append([]byte(nil), whole...)
 		at := rng.IntN(len(broken))
 		broken[at] ^= 1 << rng.IntN(8)
-		if err := os.WriteFile(path, broken, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, os.WriteFile(path, broken, 0o600))
 		if f, err := folder.Open(soloConfig(work).folderOptions(hclog.NewNullLogger())); err != nil {
 			refused++
 			openIsRefused(t, work, i)
@@ -253,9 +243,7 @@ func TestFlippedBitsStartWholeOrNotAtAll(t *testing.T) {
 				t.Errorf("seed %d, bit %d of byte %d of %s: %d of %d entries are left", seed, i, at, name, got, entries)
 			}
 		}
-		if err := os.WriteFile(path, whole, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, os.WriteFile(path, whole, 0o600))
 	}
 	t.Logf("%d refused, %d unharmed", refused, started)
 	if refused == 0 || started == 0 {
@@ -274,13 +262,9 @@ func openIsRefused(t *testing.T, dir string, i int) {
 // held reads the folder, closes it, and counts what is there.
 func held(t testing.TB, f *folder.Folder) int {
 	t.Helper()
-	if err := f.OpenStore(); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, f.OpenStore())
 	c, err := f.Read()
-	if err := errors.Join(err, f.Close(time.Second)); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, errors.Join(err, f.Close(time.Second)))
 	info, _ := c.State.Pipeline("p")
 	return info.Remembered
 }
@@ -290,25 +274,23 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 	dir, _ := sample(t)
 	t.Run("in use", func(t *testing.T) {
 		solo(t, dir, func(*Node, cluster.Term) {
-			_, err := Open(soloConfig(dir), hclog.NewNullLogger(), prometheus.NewRegistry())
+			_, err := open(soloConfig(dir))
 			wantErr(t, err, "already running")
 		})
 	})
 	t.Run("another node's folder", func(t *testing.T) {
 		c := soloConfig(dir)
 		c.NodeID, c.Members[0].NodeID = "other", "other"
-		_, err := Open(c, hclog.NewNullLogger(), prometheus.NewRegistry())
+		_, err := open(c)
 		wantErr(t, err, `belongs to node "primary"`)
 	})
 	t.Run("one of several", func(t *testing.T) {
 		d := copyDir(t, dir)
-		if err := os.Truncate(filepath.Join(d, "raft", "raft.db"), 5000); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, os.Truncate(filepath.Join(d, "raft", "raft.db"), 5000))
 		c := soloConfig(d)
 		c.Timing = "lan"
 		c.Members = append(c.Members, cluster.Member{NodeID: "secondary", Role: cluster.Secondary, ClusterAddress: "127.0.0.1:8087"})
-		_, err := Open(c, hclog.NewNullLogger(), prometheus.NewRegistry())
+		_, err := open(c)
 		wantErr(t, err, filepath.Join(d, "raft", "raft.db"))
 		wantErr(t, err, "move the folder "+d+" away and start: the node rejoins")
 	})
@@ -321,18 +303,14 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 		}
 		if os.Geteuid() == 0 {
 			d := filepath.Join(t.TempDir(), "file")
-			if err := os.WriteFile(d, nil, 0o600); err != nil {
-				t.Fatal(err)
-			}
-			_, err := Open(soloConfig(filepath.Join(d, "data")), hclog.NewNullLogger(), prometheus.NewRegistry())
+			requireNoError(t, os.WriteFile(d, nil, 0o600))
+			_, err := open(soloConfig(filepath.Join(d, "data")))
 			wantErr(t, err, "use the data folder")
 			return
 		}
 		d := t.TempDir()
-		if err := os.Chmod(d, 0o500); err != nil {
-			t.Fatal(err)
-		}
-		_, err := Open(soloConfig(filepath.Join(d, "data")), hclog.NewNullLogger(), prometheus.NewRegistry())
+		requireNoError(t, os.Chmod(d, 0o500))
+		_, err := open(soloConfig(filepath.Join(d, "data")))
 		wantErr(t, err, "cannot be written to")
 	})
 }
@@ -356,5 +334,13 @@ func TestFolderIsForItsOwnerAndCountsStarts(t *testing.T) {
 	info, err := os.Stat(dir)
 	if err != nil || runtime.GOOS != "windows" && info.Mode().Perm() != 0o700 { // it has no such bits
 		t.Errorf("mode of the folder: got %v, %v, want 0700", info.Mode(), err)
+	}
+}
+
+// requireNoError ends the test if a step that the rest depends on has failed.
+func requireNoError(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

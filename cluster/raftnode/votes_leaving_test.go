@@ -46,9 +46,7 @@ func TestFollowerIsGivenNoVoteWhileItIsLeftBehind(t *testing.T) {
 				t.Error("the secondary was given a vote while the primary went on alone")
 			}
 		}
-		if err := n.term.Load().continueAlone(t.Context(), n.peers["secondary"], "the test says so"); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, n.term.Load().continueAlone(t.Context(), n.peers["secondary"], "the test says so"))
 		claims.during = func() {}
 		until(t, 10*time.Second, "the epoch that was claimed begins", func() bool { return n.state.Token().Epoch.Number == 2 })
 		until(t, 10*time.Second, "the secondary is taken back", votes)
@@ -67,16 +65,13 @@ func TestFollowerThatGotItsVoteWithTheLastMessageTakesOver(t *testing.T) {
 		n.takeover.mu.Lock()
 		n.takeover.watching = takeoverWatch{lastContact: n.raft.inst.Load().raft.LastContact()}
 		n.takeover.mu.Unlock()
-		if err := leader.Close(); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, leader.Close())
 		until(t, 30*time.Second, "the secondary leads", func() bool { return n.term.Load() != nil })
 	})
 }
 
 // A leader that was stopped after the other node said of a witness that it never leads, and of a pair's other node that it must catch up.
 func TestALeaderWithoutAnHeirSaysThatTheOtherOneIsAway(t *testing.T) {
-	withWitness := append(slices.Clone(two), cluster.Member{NodeID: "witness", Role: cluster.Witness, ClusterAddress: "witness:8086"})
 	for name, members := range map[string][]cluster.Member{"a pair": two, "with a witness": withWitness} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -89,9 +84,7 @@ func TestALeaderWithoutAnHeirSaysThatTheOtherOneIsAway(t *testing.T) {
 				until(t, 10*time.Second, "all vote", func() bool {
 					return n.term.Load() != nil && !slices.ContainsFunc(members, func(m cluster.Member) bool { return suffrage(n.raft.servers(), m.NodeID) != "voter" })
 				})
-				if err := nodes["secondary"].Close(); err != nil {
-					t.Fatal(err)
-				}
+				requireNoError(t, nodes["secondary"].Close())
 				synctest.Sleep(10 * time.Second)
 				term := n.term.Load()
 				if term == nil {
@@ -110,18 +103,15 @@ func TestALeaderWithoutAnHeirSaysThatTheOtherOneIsAway(t *testing.T) {
 func TestAMemberIsNotToldToJoinBeforeItsPlaceIsCommitted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := pipenet.New()
-		members := append(slices.Clone(two), cluster.Member{NodeID: "witness", Role: cluster.Witness, ClusterAddress: "witness:8086"})
-		n := inMemory(t, net, "primary", members...)
-		inMemory(t, net, "secondary", members...)
-		witness := inMemory(t, net, "witness", members...)
+		n := inMemory(t, net, "primary", withWitness...)
+		inMemory(t, net, "secondary", withWitness...)
+		witness := inMemory(t, net, "witness", withWitness...)
 		until(t, 10*time.Second, "all vote", func() bool { return n.term.Load() != nil && n.raft.isVoter("secondary") && n.raft.isVoter("witness") })
 		term := n.term.Load()
-		if err := errors.Join(term.inst.raft.Barrier(0).Error(), witness.Close()); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, errors.Join(term.inst.raft.Barrier(0).Error(), witness.Close()))
 		synctest.Sleep(10 * time.Second) // else the next one is taken for a clone
 		net.Cut("primary", "secondary")  // nothing is committed from here on
-		witness = inMemory(t, net, "witness", members...)
+		witness = inMemory(t, net, "witness", withWitness...)
 		term.inst.raft.DemoteVoter("witness", 0, 0)
 		synctest.Wait()
 		err := term.sendJoin(term.ctx, n.peers["witness"])

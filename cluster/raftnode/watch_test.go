@@ -49,16 +49,12 @@ func TestSmallClockStepsAreNoPause(t *testing.T) {
 func TestNodeInMaintenanceNeitherLeadsNorIsHandedTo(t *testing.T) {
 	three(t, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
 		mustPropose(t, c.Node("witness"), state.SetMaintenance{Node: "primary", On: true, Sticky: true, At: time.Now()})
-		if got := c.AwaitLeader(10*time.Second, "primary"); got != "secondary" {
-			t.Fatalf("leader: got %s", got)
-		}
+		wantLeader(t, c, "secondary", 10*time.Second, "primary")
 		if cause := c.Node("secondary").View().State.LeaderChanges()[0].Cause; cause != string(cluster.CauseMaintenance) {
 			t.Errorf("cause: got %q", cause)
 		}
 		err := c.Node("secondary").Transfer(t.Context(), "primary", askedFor)
-		if err == nil || !strings.Contains(err.Error(), "maintenance") {
-			t.Errorf("transfer to it: got %v", err)
-		}
+		wantErr(t, err, "maintenance")
 		c.Crash("secondary")
 		synctest.Sleep(time.Minute)
 		if c.Node("primary").View().Leading {
@@ -66,9 +62,7 @@ func TestNodeInMaintenanceNeitherLeadsNorIsHandedTo(t *testing.T) {
 		}
 		// The cluster has a leader all the same, so that maintenance can be ended.
 		mustPropose(t, c.Node("witness"), state.SetMaintenance{Node: "primary", At: time.Now()})
-		if got := c.AwaitLeader(10 * time.Second); got != "primary" {
-			t.Errorf("leader: got %s", got)
-		}
+		wantLeader(t, c, "primary", 10*time.Second)
 	})
 }
 
@@ -79,9 +73,7 @@ func TestPairTakeoverEndsTheMaintenanceOfTheSurvivor(t *testing.T) {
 		c.AwaitSameState(time.Second)
 		c.Crash("primary")
 		synctest.Sleep(5 * time.Second)
-		if err := c.TakeOver(t.Context(), "secondary", "alice", false); err != nil {
-			t.Fatalf("takeover: %v", err)
-		}
+		requireNoError(t, c.TakeOver(t.Context(), "secondary", "alice", false))
 		if v := c.Node("secondary").View(); !v.Leading || v.State.InMaintenance("secondary") {
 			t.Errorf("after the takeover: leading %v, maintenance %v", v.Leading, v.State.Maintenance())
 		}
@@ -98,9 +90,7 @@ func TestTakeoverIsRefusedWhileALeaderLivesAndOnAWitness(t *testing.T) {
 		c.Crash("primary")
 		c.Crash("secondary")
 		synctest.Sleep(10 * time.Second)
-		if err := c.TakeOver(t.Context(), "witness", "alice", true); err == nil || !strings.Contains(err.Error(), "witness") {
-			t.Errorf("takeover on the witness: got %v", err)
-		}
+		wantErr(t, c.TakeOver(t.Context(), "witness", "alice", true), "witness")
 	})
 }
 
@@ -111,19 +101,13 @@ func TestTakeoverOfThreeWithTheOthersCutOffYieldsToNobodyAndTheyYield(t *testing
 		mustSet(t, c.Node("primary"), "majority")
 		synctest.Sleep(5 * time.Second)
 		c.AllowOverlap(true)
-		if err := c.TakeOver(t.Context(), "secondary", "alice", true); err != nil {
-			t.Fatalf("takeover: %v", err)
-		}
-		mustPropose(t, c.Node("primary"), state.Commit{Pipeline: "a", Parked: []state.Parked{{Key: [16]byte{9}, At: time.Now(), Reason: "parked by the majority"}}})
+		requireNoError(t, c.TakeOver(t.Context(), "secondary", "alice", true))
+		mustPropose(t, c.Node("primary"), parkedCommit())
 		c.Heal("secondary")
 		c.AwaitVoters(3, 20*time.Second)
 		c.AwaitSameState(time.Second)
-		if got := c.AwaitLeader(time.Second); got != "secondary" {
-			t.Errorf("leader: got %s", got)
-		}
-		if !c.Node("primary").View().State.HasParked("a", [16]byte{9}) {
-			t.Error("what the majority had parked is lost")
-		}
+		wantLeader(t, c, "secondary", time.Second)
+		wantParked(t, c.Node("primary"))
 	})
 }
 
@@ -146,9 +130,7 @@ func TestPairThatStillCountsALostWitnessIsThereAgainWithBothNodes(t *testing.T) 
 		c.Start(follower)
 		c.AwaitLeader(10 * time.Second)
 		mustSetWithin(t, c.Node(follower), "with both", 10*time.Second)
-		if err := c.Node("primary").(cluster.MemberAdmin).Remove(t.Context(), "witness"); err != nil {
-			t.Fatalf("remove: %v", err)
-		}
+		requireNoError(t, c.Node("primary").(cluster.MemberAdmin).Remove(t.Context(), "witness"))
 		c.AwaitVoters(2, 10*time.Second)
 	})
 }
@@ -183,9 +165,7 @@ func TestWitnessIsAddedLaterAndRemovedAgain(t *testing.T) {
 		c.Stop("witness") //nolint:errcheck // as above
 		others := map[string]string{"primary": "secondary", "secondary": "primary"}
 		restart(clustertest.Pair, others[leader], leader)
-		if err := c.Node("primary").(cluster.MemberAdmin).Remove(t.Context(), "witness"); err != nil {
-			t.Fatalf("remove: %v", err)
-		}
+		requireNoError(t, c.Node("primary").(cluster.MemberAdmin).Remove(t.Context(), "witness"))
 		c.AwaitVoters(2, 10*time.Second)
 		if err := c.Node("primary").(cluster.MemberAdmin).Remove(t.Context(), "witness"); err != nil {
 			t.Errorf("remove it again: %v", err)

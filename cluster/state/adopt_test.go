@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"scomconnector/poller/alert"
 )
 
 func adopted(entries ...Parked) AdoptPipeline {
@@ -34,26 +32,6 @@ func TestAnAdoptedPipelineIsNotStarted(t *testing.T) {
 		t.Errorf("got %+v, want two parked entries and two self-alerts at no position", p)
 	}
 	mustChangeNothing(t, s, op)
-}
-
-func TestFullParkedEntriesRefuseTheWholeAdoption(t *testing.T) {
-	big := parkedEntry(0, 60_000)
-	for name, c := range map[string]struct{ entries, payload int }{
-		"by number": {MaxParked, 1}, "by bytes": {MaxParkedBytes / big.size(), 60_000},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := started(t)
-			for i := range c.entries {
-				mustApply(t, s, 1, Commit{Pipeline: "p", Parked: []Parked{parkedEntry(i, c.payload)}})
-			}
-			more := adopted(parkedEntry(c.entries, c.payload))
-			more.Raised = []string{"full"}
-			mustRefuse(t, s, 1, more, ErrParkedFull)
-			mustChangeNothing(t, s, adopted(parkedEntry(0, c.payload))) // parked already
-			mustApply(t, s, 1, Unpark{Pipeline: "p", Keys: []alert.ID{testID(0)}})
-			mustApply(t, s, 1, more)
-		})
-	}
 }
 
 func TestAdoptedSelfAlertsAreLimited(t *testing.T) {

@@ -148,14 +148,9 @@ func TestEveryCommandReadsBackAsItWas(t *testing.T) {
 }
 
 func TestADecodedCommandOwnsItsBytes(t *testing.T) {
-	b, err := Encode(Command{Token: tok(1), Op: SetConfig{Text: []byte("text"), At: t0}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	b := encoded(t, tok(1), SetConfig{Text: []byte("text"), At: t0})
 	c, err := Decode(b)
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	clear(b)
 	if got := string(c.Op.(SetConfig).Text); got != "text" {
 		t.Errorf("got %q: the log's buffer shows through", got)
@@ -263,10 +258,7 @@ func TestEncodeRefusesWhatIsOutOfBounds(t *testing.T) {
 }
 
 func TestDecodeTellsNewerFromDamaged(t *testing.T) {
-	good, err := Encode(Command{Token: tok(300), Op: Commit{Pipeline: "p", Sent: asSent(versionOf(1, ms0, 0))}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	good := encoded(t, tok(300), Commit{Pipeline: "p", Sent: asSent(versionOf(1, ms0, 0))})
 	newer := map[string][]byte{
 		"version": append([]byte{commandVersion + 1}, good[1:]...),
 		"kind":    append([]byte{commandVersion, MaxKind + 1}, good[2:]...),
@@ -337,10 +329,7 @@ func TestAVersionTakesTwentyBytes(t *testing.T) {
 	for i := range n { // 500 a second, in no order, as a storm comes
 		c.Sent = append(c.Sent, sentAs(versionOf(i, ms0+alert.Millis(i*7919%n*2), 0)))
 	}
-	b, err := Encode(Command{Token: tok(1), Op: c})
-	if err != nil {
-		t.Fatal(err)
-	}
+	b := encoded(t, tok(1), c)
 	if got := float64(len(b)) / n; got > 20.5 {
 		t.Errorf("%.1f bytes a version, want about 20", got)
 	}
@@ -358,9 +347,7 @@ func TestSplitCommitMovesThePositionLast(t *testing.T) {
 		whole.Parked = append(whole.Parked, parkedEntry(i, 20_000))
 	}
 	pieces, err := SplitCommit(tok(1), whole)
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	if len(pieces) < 5 || len(pieces) > 11 {
 		t.Errorf("%d pieces for 200 to 480 KB and 100 KB, want 5 to 11", len(pieces))
 	}

@@ -81,10 +81,7 @@ func withEveryField[T any](t *testing.T) (x T) {
 
 func TestEveryFieldOfTheLedgerIsEncoded(t *testing.T) {
 	for _, op := range []Op{withEveryField[Commit](t), withEveryField[AdoptPipeline](t), withEveryField[Rewind](t)} {
-		b, err := Encode(Command{Token: tok(1), Op: op})
-		if err != nil {
-			t.Fatal(err)
-		}
+		b := encoded(t, tok(1), op)
 		if got, err := Decode(b); err != nil || !reflect.DeepEqual(got.Op, op) {
 			t.Errorf("got %+v, %v\nwant %+v", got.Op, err, op)
 		}
@@ -101,10 +98,7 @@ func TestEveryFieldOfTheLedgerIsKept(t *testing.T) {
 		Baselines: []ledger.BaselineUpdate{{ID: entry.Last.ID, Baseline: entry.Baseline}},
 		Flags:     &ledger.FlagEdit{To: flags},
 	})
-	clone, err := s.Clone()
-	if err != nil {
-		t.Fatal(err)
-	}
+	clone := cloned(t, s)
 	for way, copied := range map[string]*State{"memory": s, "snapshot": restored(t, s), "parts": clone} {
 		if got := copied.Entry("p", entry.Last.ID); got != entry {
 			t.Errorf("%s: got %+v, want %+v", way, got, entry)
@@ -131,9 +125,7 @@ func TestTheLongestEntriesAreSplitIntoCommands(t *testing.T) {
 		whole.Baselines = append(whole.Baselines, ledger.BaselineUpdate{ID: last.ID, Baseline: b})
 	}
 	pieces, err := SplitCommit(longestToken, whole)
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	joined := Commit{Pipeline: "p", Overwrites: true}
 	for _, piece := range pieces {
 		if _, err := Encode(Command{Token: longestToken, Op: piece}); err != nil || !piece.Overwrites {

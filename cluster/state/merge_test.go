@@ -16,10 +16,7 @@ import (
 func inEpoch(t *testing.T, s *State, e Epoch, ops ...Op) {
 	t.Helper()
 	for _, op := range ops {
-		b, err := Encode(Command{Token: Token{Epoch: e, Term: 9}, Op: op})
-		if err != nil {
-			t.Fatal(err)
-		}
+		b := encoded(t, Token{Epoch: e, Term: 9}, op)
 		if res, _, err := s.Apply(9, 0, b); err != nil || res.Err != nil {
 			t.Fatalf("apply %T: %v, %v", op, err, res.Err)
 		}
@@ -115,12 +112,9 @@ func TestAMergeRepeatedChangesNothing(t *testing.T) {
 
 func TestMergeIsTheSameEachTime(t *testing.T) {
 	first := Merge("primary", aside(t), t0)
-	restored := New()
-	if err := restored.Restore(bytes.NewReader(snapshotBytes(t, aside(t)))); err != nil {
-		t.Fatal(err)
-	}
+	copied := restored(t, aside(t))
 	for range 10 {
-		if again := Merge("primary", restored, t0); !reflect.DeepEqual(first, again) {
+		if again := Merge("primary", copied, t0); !reflect.DeepEqual(first, again) {
 			t.Fatalf("got %+v, then %+v", first, again)
 		}
 	}
@@ -200,10 +194,7 @@ func TestEachOpOfAMergeFitsUnderAnyToken(t *testing.T) {
 	winner, parked, notes := New(), 0, 0
 	winner.startTerm(longestToken, TermStart{Node: "w", At: t0})
 	for _, op := range Merge(long, s, t0) {
-		b, err := Encode(Command{Token: longestToken, Op: op})
-		if err != nil {
-			t.Fatalf("%T: %v", op, err)
-		}
+		b := encoded(t, longestToken, op)
 		if res, _, err := winner.Apply(0, 0, b); err != nil || res.Err != nil {
 			t.Fatalf("%T: %v, %v", op, err, res.Err)
 		}
@@ -300,10 +291,7 @@ func TestAMergeOfAFullOutboxFitsAndKeepsItsOrder(t *testing.T) {
 	winner, ops := New(), 0
 	winner.startTerm(longestToken, TermStart{Node: "w", At: t0})
 	for _, op := range Merge(long, s, t0) {
-		b, err := Encode(Command{Token: longestToken, Op: op})
-		if err != nil {
-			t.Fatalf("%T: %v", op, err)
-		}
+		b := encoded(t, longestToken, op)
 		if res, _, err := winner.Apply(0, 0, b); err != nil || res.Err != nil {
 			t.Fatalf("%T: %v, %v", op, err, res.Err)
 		}

@@ -315,11 +315,7 @@ func checkHistory(t *testing.T, seed uint64, commands int) {
 		checkOpenCounts(t, restarted)
 
 		if h.IntN(10) == 0 {
-			restored := New()
-			if err := restored.Restore(bytes.NewReader(snapshotBytes(t, restarted))); err != nil {
-				t.Fatalf("command %d: %v", i, err)
-			}
-			restarted = restored
+			restarted = restored(t, restarted)
 		}
 		again, againParts, err := restarted.Apply(0, uint64(i), b)
 		if err != nil || again != res || !reflect.DeepEqual(againParts, parts) {

@@ -140,18 +140,10 @@ func TestExtendedMutesSurviveSnapshotsPartsAndMerges(t *testing.T) {
 	s := withExtensions(t)
 	golden(t, "extendedmutes.txt", hex.Dump(snapshotBytes(t, s)))
 
-	restored := New()
-	if err := restored.Restore(bytes.NewReader(snapshotBytes(t, s))); err != nil {
-		t.Fatal(err)
-	}
-	fromParts, err := s.Clone()
-	if err != nil {
-		t.Fatal(err)
-	}
 	merged := started(t)
 	keep(t, merged, Merge("primary", s, t0))
 
-	for way, copied := range map[string]*State{"snapshot": restored, "parts": fromParts, "merge": merged} {
+	for way, copied := range map[string]*State{"snapshot": restored(t, s), "parts": cloned(t, s), "merge": merged} {
 		if got := copied.Mutes(); !slices.Equal(got, s.Mutes()) {
 			t.Errorf("%s: got %+v, want %+v", way, got, s.Mutes())
 		}

@@ -34,9 +34,7 @@ func TestEachChangeOfTheOutboxIsSignalled(t *testing.T) {
 			t.Errorf("%T changed nothing there, and a change was signalled", op)
 		}
 	}
-	if err := s.Restore(bytes.NewReader(snapshotBytes(t, New()))); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, s.Restore(bytes.NewReader(snapshotBytes(t, New()))))
 	signalled("restore")
 }
 
@@ -62,16 +60,13 @@ func TestOnlyWhatWasBegunIsDoubtful(t *testing.T) {
 	mustApply(t, s, 1, begin(ms0+1, "b")) // a second try, before which the alert had changed
 	mustApply(t, s, 2, TermStart{Node: "secondary", At: t0})
 	wantDoubts(t, s, "a:false:0 b:true:1 c:true:0 d:false:0")
-	restored := New()
-	if err := restored.Restore(bytes.NewReader(snapshotBytes(t, s))); err != nil {
-		t.Fatal(err)
-	}
-	wantDoubts(t, restored, "a:false:0 b:true:1 c:true:0 d:false:0")
+	copied := restored(t, s)
+	wantDoubts(t, copied, "a:false:0 b:true:1 c:true:0 d:false:0")
 	var old bytes.Buffer
-	if _, err := before.WriteTo(&old); err != nil || restored.Restore(&old) != nil {
+	if _, err := before.WriteTo(&old); err != nil || copied.Restore(&old) != nil {
 		t.Fatal("the snapshot from before cannot be restored")
 	}
-	wantDoubts(t, restored, "a:false:0 b:false:0 c:false:0 d:false:0")
+	wantDoubts(t, copied, "a:false:0 b:false:0 c:false:0 d:false:0")
 	mustApply(t, s, 2, settle(t0, RequestRejected, "b"))
 	mustApply(t, s, 2, retry("b"))
 	wantDoubts(t, s, "a:false:0 c:true:0 d:false:0 b:false:0")
@@ -87,10 +82,7 @@ func TestANewEpochDoubtsEverything(t *testing.T) {
 	mustApply(t, s, 1, begin(ms0, "001"))
 	changed := s.OutboxChanged()
 	token := Token{Epoch: Epoch{Number: 2, Node: "secondary"}, Term: 2}
-	b, err := Encode(Command{Token: token, Op: TermStart{Node: "secondary", At: t0}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	b := encoded(t, token, TermStart{Node: "secondary", At: t0})
 	if res, parts, err := s.Apply(2, 1, b); err != nil || res.Err != nil || len(parts) != 3*chunkLen+2 || !isClosed(changed) {
 		t.Errorf("got %+v, %d parts, %v", res, len(parts), err)
 	}
@@ -161,10 +153,7 @@ func TestNumbersOfTheOutboxOutOfRangeAreDamage(t *testing.T) {
 		{settle(t0, RequestRejected, "r"), []byte{1, 'r', 3}, []byte{1, 'r', 4}},
 		{settle(t0, RequestDone, "r"), []byte{1, 'r', 1}, []byte{1, 'r', 0}},
 	} {
-		b, err := Encode(Command{Token: tok(1), Op: c.op})
-		if err != nil {
-			t.Fatal(err)
-		}
+		b := encoded(t, tok(1), c.op)
 		bad := bytes.Replace(b, c.good, c.bad, 1)
 		if _, err := Decode(bad); bytes.Equal(b, bad) || !errors.Is(err, errNumber) {
 			t.Errorf("%T: got %v, want %v", c.op, err, errNumber)

@@ -342,6 +342,7 @@ func TestARetriedRequestWaitsBehindTheOthers(t *testing.T) {
 		t.Errorf("parts %s", got)
 	}
 	mustWait(t, s, "c", "d", "b")
+	checkLinks(t, &s.outbox)
 	if _, ok := s.CompletedRequest("b"); ok {
 		t.Error("what it was refused for before is told as its end")
 	}

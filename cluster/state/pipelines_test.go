@@ -36,7 +36,7 @@ func TestParkedEntriesCountOnceAndGoByKey(t *testing.T) {
 	}
 }
 
-func TestFullParkedEntriesRefuseTheWholeCommit(t *testing.T) {
+func TestFullParkedEntriesRefuseTheWholeCommitOrAdoption(t *testing.T) {
 	big := parkedEntry(0, 60_000)
 	for name, c := range map[string]struct{ entries, payload int }{
 		"by number": {MaxParked, 1}, "by bytes": {MaxParkedBytes / big.size(), 60_000},
@@ -49,9 +49,14 @@ func TestFullParkedEntriesRefuseTheWholeCommit(t *testing.T) {
 			v := alert.Version{ID: testID(7), LastModified: ms0}
 			more := Commit{Pipeline: "p", Cursor: ms0, Sent: asSent(v), Parked: []Parked{parkedEntry(c.entries, c.payload)}}
 			mustRefuse(t, s, 1, more, ErrParkedFull)
+			offer := adopted(more.Parked...)
+			offer.Raised = []string{"full"}
+			mustRefuse(t, s, 1, offer, ErrParkedFull)
+			mustChangeNothing(t, s, adopted(parkedEntry(0, c.payload)))                            // parked already
 			mustApply(t, s, 1, Commit{Pipeline: "p", Parked: []Parked{parkedEntry(0, c.payload)}}) // known
 			mustApply(t, s, 1, Commit{Pipeline: "q", Parked: more.Parked})                         // another's
 			mustApply(t, s, 1, Unpark{Pipeline: "p", Keys: []alert.ID{testID(0)}})
+			mustApply(t, restored(t, s), 1, offer)
 			mustApply(t, s, 1, more)
 		})
 	}

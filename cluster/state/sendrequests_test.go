@@ -61,9 +61,7 @@ func TestLoadingAWholeStateWakesTheWaitersForSendRequests(t *testing.T) {
 
 	s := New()
 	changed := s.SendRequestsChanged()
-	if err := s.Restore(bytes.NewReader(snapshotBytes(t, source))); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, s.Restore(bytes.NewReader(snapshotBytes(t, source))))
 	if !isClosed(changed) {
 		t.Error("Restore woke no waiter")
 	}
@@ -79,9 +77,7 @@ func TestLoadingAWholeStateWakesTheWaitersForSendRequests(t *testing.T) {
 func restored(t *testing.T, s *State) *State {
 	t.Helper()
 	c := New()
-	if err := c.Restore(bytes.NewReader(snapshotBytes(t, s))); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, c.Restore(bytes.NewReader(snapshotBytes(t, s))))
 	return c
 }
 

@@ -32,9 +32,7 @@ func furnished(t testing.TB, n int) *State {
 		c.Sent = append(c.Sent, sentAs(versionOf(i, ms0-alert.Millis(i%86_400_000), uint8(i%2*255))))
 	}
 	pieces, err := SplitCommit(tok(1), c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	for _, p := range pieces {
 		mustApply(t, s, 1, p)
 	}

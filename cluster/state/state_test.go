@@ -39,6 +39,22 @@ func started(t testing.TB) *State {
 	return s
 }
 
+func encoded(t testing.TB, token Token, op Op) []byte {
+	t.Helper()
+	b, err := Encode(Command{Token: token, Op: op})
+	if err != nil {
+		t.Fatalf("encode %T: %v", op, err)
+	}
+	return b
+}
+
+func cloned(t *testing.T, s *State) *State {
+	t.Helper()
+	clone, err := s.Clone()
+	requireNoError(t, err)
+	return clone
+}
+
 func apply(t testing.TB, s *State, term uint64, op Op) (Result, Parts) {
 	t.Helper()
 	b, err := encodeAsStored(Command{Token: tok(term), Op: op})
@@ -125,10 +141,7 @@ func TestACommandCountsOnlyInItsOwnTerm(t *testing.T) {
 
 func TestACommandIsRefusedWhereTheLogOrderedItInAnotherTerm(t *testing.T) {
 	s := started(t)
-	b, err := Encode(Command{Token: tok(1), Op: Commit{Pipeline: "p", Cursor: ms0}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	b := encoded(t, tok(1), Commit{Pipeline: "p", Cursor: ms0})
 	for term, want := range map[uint64]error{2: ErrTermOver, 1: nil, 0: nil} {
 		if res, _, err := s.Apply(term, 9, b); err != nil || !errors.Is(res.Err, want) {
 			t.Errorf("log term %d: got %v and %v, want %v", term, res.Err, err, want)
@@ -140,10 +153,7 @@ func TestAHigherEpochBeginsATermOfALowerNumber(t *testing.T) {
 	s := started(t)
 	mustApply(t, s, 7, TermStart{Node: "a", At: t0})
 	token := Token{Epoch: Epoch{Number: 2, Node: "b"}, Term: 3}
-	b, err := Encode(Command{Token: token, Op: TermStart{Node: "b", At: t0}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	b := encoded(t, token, TermStart{Node: "b", At: t0})
 	if res, _, err := s.Apply(3, 0, b); err != nil || res.Err != nil || s.Token() != token {
 		t.Errorf("got %v, %v and token %v, want token %v", res.Err, err, s.Token(), token)
 	}
@@ -315,5 +325,13 @@ func TestPartsNameWhatChanged(t *testing.T) {
 		if got := strings.Join(names, " "); got != c.want {
 			t.Errorf("%T: changed %q, want %q", c.op, got, c.want)
 		}
+	}
+}
+
+// requireNoError ends the test if a step that the rest depends on has failed.
+func requireNoError(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

@@ -21,9 +21,7 @@ func (b byParts) follow(from *State, c Command, parts Parts) {
 	for _, p := range parts {
 		switch p.Kind {
 		case PartDelta:
-			if err := b.s.InstallDelta(p.Pipeline, EncodeDelta(c.Op)); err != nil {
-				b.t.Fatal(err)
-			}
+			requireNoError(b.t, b.s.InstallDelta(p.Pipeline, EncodeDelta(c.Op)))
 		case PartBase:
 			b.base(from, p.Pipeline)
 		default:
@@ -36,9 +34,7 @@ func (b byParts) follow(from *State, c Command, parts Parts) {
 					continue // comes with the base
 				}
 			}
-			if err := b.s.Install(st); err != nil {
-				b.t.Fatal(err)
-			}
+			requireNoError(b.t, b.s.Install(st))
 		}
 	}
 }
@@ -54,14 +50,10 @@ func (b byParts) base(from *State, name string) {
 	for _, e := range from.ParkedList(name) {
 		list = append(list, from.ExportPart(Part{Kind: PartParked, Pipeline: name, Key: e.Key}))
 	}
-	if err := b.s.Install(list...); err != nil {
-		b.t.Fatal(err)
-	}
+	requireNoError(b.t, b.s.Install(list...))
 	for shard := range ShardCount {
 		if content := from.EncodeShard(name, uint8(shard)); content != nil {
-			if err := b.s.InstallShard(name, content); err != nil {
-				b.t.Fatal(err)
-			}
+			requireNoError(b.t, b.s.InstallShard(name, content))
 		}
 	}
 }
@@ -84,10 +76,7 @@ func TestPartsAloneMakeTheSameState(t *testing.T) {
 			if got := snapshotBytes(t, b.s); !bytes.Equal(got, want) {
 				t.Fatal("the copy made of parts is another state")
 			}
-			clone, err := s.Clone()
-			if err != nil {
-				t.Fatal(err)
-			}
+			clone := cloned(t, s)
 			if got := snapshotBytes(t, clone); !bytes.Equal(got, want) {
 				t.Fatal("the clone is another state")
 			}
@@ -119,9 +108,7 @@ func TestDeltasMayBePutInAgain(t *testing.T) {
 	}
 	want := snapshotBytes(t, b.s)
 	for _, d := range deltas { // as after a fold whose deltas were not taken away
-		if err := b.s.InstallDelta("alerts", d); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, b.s.InstallDelta("alerts", d))
 	}
 	if !bytes.Equal(snapshotBytes(t, b.s), want) {
 		t.Error("deltas over a base that has them change it")
@@ -137,14 +124,10 @@ func TestRequestsAreOrderedWhereverTheyAreLearnedOfFirst(t *testing.T) {
 		parts = append(parts, st)
 	}
 	for i := range parts {
-		if err := a.Install(parts[i]); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, a.Install(parts[i]))
 	}
 	for _, i := range rand.New(rand.NewPCG(1, 2)).Perm(len(parts)) {
-		if err := b.Install(parts[i]); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, b.Install(parts[i]))
 	}
 	if !bytes.Equal(snapshotBytes(t, a), snapshotBytes(t, b)) {
 		t.Error("two orders of learning make two orders of doing")

@@ -19,17 +19,11 @@ func golden(t *testing.T, name, got string) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
 	if *update {
-		if err := os.MkdirAll("testdata", 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, os.MkdirAll("testdata", 0o755))
+		requireNoError(t, os.WriteFile(path, []byte(got), 0o644))
 	}
 	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, err)
 	if got != string(want) {
 		t.Errorf("%s differs (rewrite with -update):\n%s", path, diff(string(want), got))
 	}
@@ -50,10 +44,7 @@ func diff(want, got string) string {
 func TestCommandsKeepTheirBytes(t *testing.T) {
 	var out strings.Builder
 	for _, op := range everyOp() {
-		b, err := Encode(Command{Token: tok(3), Op: op})
-		if err != nil {
-			t.Fatal(err)
-		}
+		b := encoded(t, tok(3), op)
 		fmt.Fprintf(&out, "%s %s\n", strings.TrimPrefix(fmt.Sprintf("%T", op), "state."), hex.EncodeToString(b))
 	}
 	golden(t, "commands.txt", out.String())

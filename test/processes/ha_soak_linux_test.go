@@ -16,11 +16,15 @@ import (
 // A suspended follower costs nothing.
 func TestThreeNodesFollowerPaused(t *testing.T) {
 	rig.ParallelLong(t)
-	p := rig.NewTestbed(t, rig.ThreeNodes())
+	pauseFollower(t, rig.NewTestbed(t, rig.ThreeNodes()), 5*time.Second)
+}
+
+// pauseFollower suspends the follower, which must deliver nothing while the leader goes on.
+func pauseFollower(t *testing.T, p *rig.Testbed, pause time.Duration) {
 	leader, follower := p.StartWithFlow(), p.Procs[1]
 	paused := time.Now()
 	freeze(follower)
-	<-time.After(5 * time.Second)
+	<-time.After(pause)
 	p.AwaitDeliveriesBy(leader)
 	thaw(follower)
 	p.AwaitFollower(follower, leader)
@@ -152,7 +156,11 @@ func TestThreeNodesAllRestarted(t *testing.T) {
 // The disk of a follower fills up: the leader goes on.
 func TestThreeNodesFollowerDiskFull(t *testing.T) {
 	rig.ParallelLong(t)
-	p := rig.NewTestbed(t, rig.ThreeNodes())
+	fillFollowersDisk(t, rig.NewTestbed(t, rig.ThreeNodes()))
+}
+
+// fillFollowersDisk expects that the follower exits with the reason while the leader goes on.
+func fillFollowersDisk(t *testing.T, p *rig.Testbed) {
 	follower := p.Procs[1]
 	data := dataOn(follower, 4)
 	leader := p.StartWithFlow()

@@ -33,41 +33,13 @@ func TestPairFollowerKilled(t *testing.T) {
 // A suspended follower is demoted, and taken back when it continues; it does not lead in between.
 func TestPairFollowerPaused(t *testing.T) {
 	rig.ParallelLong(t)
-	p := rig.NewTestbed(t, rig.Pair("availability"))
-	leader, follower := p.StartWithFlow(), p.Procs[1]
-	paused := time.Now()
-	freeze(follower)
-	<-time.After(rig.TakeoverAfter + 5*time.Second)
-	p.AwaitDeliveriesBy(leader)
-	thaw(follower)
-	p.AwaitFollower(follower, leader)
-	p.AwaitDeliveriesBy(leader)
-	checkGap(p, paused, rig.MaxDeliveryGap)
-	if n := len(p.Deliveries(paused, follower)); n > 0 {
-		t.Errorf("the follower delivered %d batches", n)
-	}
-	p.StopFlowAndVerify(0)
+	pauseFollower(t, rig.NewTestbed(t, rig.Pair("availability")), rig.TakeoverAfter+5*time.Second)
 }
 
 // The disk of the follower fills up: the leader goes on alone.
 func TestPairFollowerDiskFull(t *testing.T) {
 	rig.ParallelLong(t)
-	p := rig.NewTestbed(t, rig.Pair("operator"))
-	follower := p.Procs[1]
-	data := dataOn(follower, 4)
-	leader := p.StartWithFlow()
-	full := time.Now()
-	fill(t, data+"/ballast")
-	code, log := awaitExit(follower, 60*time.Second)
-	if code != 1 || !strings.Contains(log, "no space") {
-		t.Errorf("exit code %d, and the end of the log is\n%s\nwant 1 and the reason", code, lastLines(log, 8))
-	}
-	p.AwaitDeliveriesBy(leader)
-	checkGap(p, full, rig.MaxDeliveryGap)
-	syscall.Unlink(data + "/ballast")
-	follower.Start()
-	p.AwaitFollower(follower, leader)
-	p.StopFlowAndVerify(0)
+	fillFollowersDisk(t, rig.NewTestbed(t, rig.Pair("operator")))
 }
 
 // The disk of the leader fills up: its process ends with the reason, and the other one takes over.
