@@ -58,15 +58,6 @@ func TestWordsForALearner(t *testing.T) {
 	refused(t, lone(t, s.url), "it is a learner", alert.CauseEtcdLearner.Remedy())
 }
 
-// A renewal compares the lease of the leader's key with its own, and etcd 3.7 does not show that lease to every kind of read.
-func TestTheLeadersLeaseIsRenewed(t *testing.T) {
-	t.Parallel()
-	c, lease := withLeadersKey(t, serve(t, newFake(), "3.7.4"))
-	if ttl, err := c.Renew(t.Context(), lease); err != nil || ttl != 30*time.Second {
-		t.Errorf("got %v, %v, want 30s", ttl, err)
-	}
-}
-
 // withLeadersKey is a client that has written the leader's key, with a lease of 30 s.
 func withLeadersKey(t *testing.T, members ...*server) (c *client, lease int64) {
 	t.Helper()
@@ -87,6 +78,7 @@ func withLeadersKey(t *testing.T, members ...*server) (c *client, lease int64) {
 }
 
 // An etcd member whose disk hangs as it leads may go on renewing leases which another member counts by then. Such a renewal is none.
+// A renewal compares the lease of the leader's key with its own, and etcd 3.7 does not show that lease to every kind of read.
 func TestARenewalByADeposedMemberIsNone(t *testing.T) {
 	t.Parallel()
 	f := newFake()

@@ -15,6 +15,7 @@ import (
 
 	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/state"
+	"scomconnector/test/testmain"
 )
 
 func bystanders(t *testing.T, f *fake) Config {
@@ -61,6 +62,7 @@ func TestWhatWasImportedIsExportedToTheByte(t *testing.T) {
 // Cut short before any of its transactions, the import leaves nothing that looks like a cluster, and may be repeated: also with another
 // state, nothing of the first one is left then.
 func TestImportCutShortLeavesNoCluster(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	synctest.Test(t, func(t *testing.T) {
 		st, log := clustertest.FilledState(t), hclog.NewNullLogger()
 		for cut := 0; ; cut++ {

@@ -9,10 +9,12 @@ import (
 
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
+	"scomconnector/test/testmain"
 )
 
 // A node starts on a full outbox at once: its keys are read in their order, which is not that of the requests.
 func TestAFullOutboxIsReadAtOnce(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	const requests = 50_000
 	items := make([]keyValue, 0, requests)
 	for i := range requests {

@@ -24,7 +24,7 @@ import (
 )
 
 var (
-	schedules = flag.Int("schedules", 0, "how many random fault schedules are run; 0: 30, or 5 with -race")
+	schedules = flag.Int("schedules", 0, "how many random fault schedules are run; 0: 6, in CI 30, or 5 with -race")
 	seedFlag  = flag.Uint64("seed", 0, "run only the schedule of this seed; with -schedules that many from it on; 0: from 1 on")
 )
 
@@ -34,6 +34,8 @@ func seeds() (first uint64, n int) {
 		return *seedFlag, max(*schedules, 1)
 	case testmain.Race:
 		return 1, cmp.Or(*schedules, testmain.Size(5, 20))
+	case !testmain.RequiresReal() && !testmain.IsFullSize():
+		return 1, cmp.Or(*schedules, 6)
 	}
 	return 1, cmp.Or(*schedules, testmain.Size(30, 100))
 }

@@ -1,7 +1,6 @@
 package raftnode_test
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,11 +19,8 @@ import (
 func TestHungDiskEndsTheProcessAndAnotherLeads(t *testing.T) {
 	three(t, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		b.Disk("primary").SetDelay(time.Hour)
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		go set(ctx, c.Node("secondary"), "during") //nolint:errcheck // it only makes the leader write
-		err := c.AwaitExit("primary", time.Minute)
-		wantErr(t, err, "has not ended within")
+		go set(withTimeout(t, time.Minute), c.Node("secondary"), "during") //nolint:errcheck // it only makes the leader write
+		wantErr(t, c.AwaitExit("primary", time.Minute), "has not ended within")
 		c.AwaitLeader(10*time.Second, "primary")
 		mustSet(t, c.Node("witness"), "after")
 	})
@@ -44,13 +40,8 @@ func TestBrokenDiskEndsTheProcess(t *testing.T) {
 	for _, id := range []string{"primary", "secondary"} {
 		three(t, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 			b.Disk(id).Break()
-			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-			defer cancel()
-			go set(ctx, c.Node("witness"), "during") //nolint:errcheck // it only makes both write
-			err := c.AwaitExit(id, time.Minute)
-			if err == nil || !strings.Contains(err.Error(), "input/output error") {
-				t.Errorf("Run of %s: got %v, want the disk's error", id, err)
-			}
+			go set(withTimeout(t, 10*time.Second), c.Node("witness"), "during") //nolint:errcheck // it only makes both write
+			wantErr(t, c.AwaitExit(id, time.Minute), "input/output error")
 			b.Disk(id).Heal()
 			c.Start(id)
 			mustSet(t, c.Node(id), "after")
@@ -62,9 +53,7 @@ func TestBrokenDiskEndsTheProcess(t *testing.T) {
 func TestFullDiskOfTheLeaderGivesLeadershipAway(t *testing.T) {
 	three(t, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		b.Disk("primary").SetFull(0)
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-		defer cancel()
-		go set(ctx, c.Node("witness"), "during") //nolint:errcheck // it only makes the leader write
+		go set(withTimeout(t, 10*time.Second), c.Node("witness"), "during") //nolint:errcheck // it only makes the leader write
 		wantLeader(t, c, "secondary", 10*time.Second, "primary")
 		mustSet(t, c.Node("witness"), "after")
 	})
@@ -76,8 +65,7 @@ func TestFullDiskThatStaysFullEndsTheProcess(t *testing.T) {
 	three(t, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		b.Disk("secondary").SetFull(0)
 		mustSet(t, c.Node("primary"), "written while the disk is full")
-		err := c.AwaitExit("secondary", time.Minute)
-		wantErr(t, err, "free space")
+		wantErr(t, c.AwaitExit("secondary", time.Minute), "free space")
 		mustSet(t, c.Node("primary"), "after")
 	})
 }
@@ -169,8 +157,7 @@ func TestLeaderThatCannotCommitEndsTheProcess(t *testing.T) {
 	three(t, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		b.Disk("secondary").SetFull(0)
 		b.Disk("witness").SetFull(0)
-		err := c.AwaitExit("primary", 2*time.Minute)
-		wantErr(t, err, "committed nothing")
+		wantErr(t, c.AwaitExit("primary", 2*time.Minute), "committed nothing")
 	})
 }
 

@@ -8,11 +8,13 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/test/pipenet"
+	"scomconnector/test/testmain"
 )
 
 // A node in maintenance votes, and starts an election itself only when no other node has for a
 // while: it would hand over again at once.
 func TestNodeInMaintenanceStandsForElectionOnlyAfterAWhile(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for range 20 { // which node is first is by chance
 		synctest.Test(t, func(t *testing.T) {
 			net := pipenet.New()

@@ -1,7 +1,6 @@
 package raftnode_test
 
 import (
-	"context"
 	"strconv"
 	"strings"
 	"testing"
@@ -10,6 +9,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/clustertest"
+	"scomconnector/test/testmain"
 )
 
 func TestFormsOnceAllHaveAnsweredAndSaysWhomItWaitsFor(t *testing.T) {
@@ -109,6 +109,7 @@ func TestWipedVoterHasNoVoteUntilItHasCaughtUp(t *testing.T) {
 }
 
 func TestRestartedMemberCatchesUpWithinFiveSecondsHoweverLongItWasAway(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	three(t, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
 		for _, away := range []time.Duration{time.Second, 20 * time.Second, 10 * time.Minute} {
 			c.Crash("secondary")
@@ -198,9 +199,7 @@ func TestTransferToAMemberThatCannotLeadIsRefusedAndHarmless(t *testing.T) {
 func TestTransferWhileTheLinkIsCutLeavesALeader(t *testing.T) {
 	three(t, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
 		c.Isolate("secondary") // not known yet
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		if err := c.Node("primary").Transfer(ctx, "secondary", askedFor); err == nil {
+		if err := c.Node("primary").Transfer(withTimeout(t, time.Minute), "secondary", askedFor); err == nil {
 			t.Error("transfer over a cut link: got no error")
 		}
 		c.AwaitLeader(10*time.Second, "secondary")

@@ -13,6 +13,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/raftnode"
+	"scomconnector/test/testmain"
 )
 
 // TestHistoriesAreLinearizable: what callers on any node have seen, while all manner of faults went on, could have been seen on one node
@@ -44,6 +45,7 @@ func TestHistoriesAreLinearizable(t *testing.T) {
 
 // A checker that has never refused anything proves nothing.
 func TestHistoryOfABrokenCoordinatorIsRefused(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, broken := range clustertest.BrokenCoordinators {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(10) {

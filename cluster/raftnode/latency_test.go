@@ -112,8 +112,7 @@ func TestAFollowerThatCannotConnectToItsLeaderKnowsWhy(t *testing.T) {
 		b.Net.BlockDials("secondary", "primary")
 		c.Eventually(10*time.Second, "the follower notices without a request", func() bool { return cause() == cluster.LinkNetwork })
 
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-		defer cancel()
+		ctx := withTimeout(t, 5*time.Second)
 		for _, err := range []error{follower.Transfer(ctx, "secondary", cluster.Reason{}), forward(t, follower)} {
 			m, _ := follower.View().Member("primary")
 			if why, _ := errors.AsType[cluster.Stall](err); why != m.Unreachable.LeaderStall("primary") || !errors.Is(err, cluster.ErrNoLeader) {

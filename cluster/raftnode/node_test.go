@@ -91,20 +91,7 @@ func TestKillLosesNothingThatWasCommitted(t *testing.T) {
 
 func TestUnknownCommandStopsTheNodeBeforeItDiverges(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
-	start := func() (*Node, chan error, chan cluster.Term) {
-		n, err := open(soloConfig(dir))
-		requireNoError(t, err)
-		done, leading := make(chan error, 1), make(chan cluster.Term, 1)
-		go func() {
-			done <- n.Run(t.Context(), func(ctx context.Context, term cluster.Term) error {
-				leading <- term
-				<-ctx.Done()
-				return nil
-			})
-		}()
-		return n, done, leading
-	}
-	n, done, leading := start()
+	n, done, leading := startSolo(t, dir)
 	term := <-leading
 	commitN(t, term, 0, 10)
 	unknown, err := state.Encode(state.Command{Token: term.Token, Op: entryOf(11)})
@@ -119,7 +106,7 @@ func TestUnknownCommandStopsTheNodeBeforeItDiverges(t *testing.T) {
 			t.Error("a snapshot was taken")
 		}
 		n.Close()
-		n, done, _ = start() // it finds the same again
+		n, done, _ = startSolo(t, dir) // it finds the same again
 	}
 	<-done
 	n.Close()
@@ -136,11 +123,9 @@ func TestNodeOfMixedFoldersRefusesToServe(t *testing.T) {
 	data, err := os.ReadFile(filepath.Join(other, "identity.json"))
 	requireNoError(t, err)
 	requireNoError(t, os.WriteFile(filepath.Join(dir, "identity.json"), data, 0o600))
-	n, err := open(soloConfig(dir))
-	requireNoError(t, err)
+	n, done, _ := startSolo(t, dir)
 	defer n.Close()
-	err = n.Run(t.Context(), func(ctx context.Context, _ cluster.Term) error { <-ctx.Done(); return nil })
-	wantErr(t, err, "two folders were mixed")
+	wantErr(t, <-done, "two folders were mixed")
 }
 
 func TestStoreIsMeasuredFromTheStart(t *testing.T) {
@@ -154,6 +139,7 @@ func TestStoreIsMeasuredFromTheStart(t *testing.T) {
 }
 
 func TestLogGrowthIsBoundedBySnapshots(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	dir := filepath.Join(t.TempDir(), "data")
 	solo(t, dir, func(n *Node, term cluster.Term) {
 		text := make([]byte, state.MaxConfigBytes)

@@ -1,7 +1,6 @@
 package raftnode_test
 
 import (
-	"context"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -10,6 +9,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/clustertest"
 	"scomconnector/poller/kit/wording/wordingtest"
+	"scomconnector/test/testmain"
 )
 
 // snapshots makes a copy of each node's disk as a snapshot of its machine does, one after the other, with a restart after each.
@@ -44,6 +44,7 @@ func back(c *clustertest.Cluster, b *clustertest.Memory, disks map[string]*clust
 // Nodes that came back with older copies of their data, or without any, have no vote until a leader takes them in, and may be needed to
 // elect one. Then each node names the same cure, and it works: all are back, with what the newest copy has.
 func TestNodesThatLackDataNameTheCureWhenNobodyCanBeElected(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	both := []string{"secondary", "primary"}
 	for name, c := range map[string]struct {
 		shape    clustertest.Shape
@@ -117,8 +118,7 @@ func TestNodesThatLackDataNameTheCureWhenNobodyCanBeElected(t *testing.T) {
 					}
 				}
 				cl.AllowOverlap(true)
-				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-				defer cancel()
+				ctx := withTimeout(t, time.Minute)
 				if c.force {
 					if err := cl.TakeOver(ctx, c.on, "alice", false); err == nil {
 						t.Error("takeover without force: it was not refused")
@@ -192,9 +192,7 @@ func TestNodeThatCannotReadTheClaimsIsNoLeaderAndCanTakeOver(t *testing.T) {
 			!strings.Contains(v.Remedy, "http://primary:8085/maintenance") {
 			t.Errorf("leader %q, says %q, to do: %q", v.Leader, v.WaitingFor, v.Remedy)
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		requireNoError(t, c.TakeOver(ctx, "primary", "alice", true))
+		requireNoError(t, c.TakeOver(withTimeout(t, time.Minute), "primary", "alice", true))
 		if got := c.Node("primary").View(); !got.Leading || got.WaitingFor != "" || got.State.ManagementGroup() != "alone" {
 			t.Errorf("afterwards: leading %v, waiting %q, %q", got.Leading, got.WaitingFor, got.State.ManagementGroup())
 		}

@@ -1,7 +1,6 @@
 package raftnode_test
 
 import (
-	"context"
 	"strconv"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
+	"scomconnector/test/testmain"
 )
 
 // The older copy knows the other one as it was then.
@@ -150,6 +150,7 @@ func TestNodeThatYieldsToAnOlderCopyOfItsLeaderHandsOver(t *testing.T) {
 
 // Older copies may need nobody else's vote. The node that was not put back has another history, however long their log becomes.
 func TestNodeRejoinsAnOlderCopyThatLeadsWithoutIt(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, story := range map[string]struct {
 		shape           clustertest.Shape
 		restored        []string
@@ -178,8 +179,7 @@ func TestNodeRejoinsAnOlderCopyThatLeadsWithoutIt(t *testing.T) {
 				write(1)
 				if story.kept == "witness" { // the longest log wins both elections, so that no term has two names
 					c.Crash("secondary")
-					ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-					defer cancel()
+					ctx := withTimeout(t, time.Second)
 					c.Node("primary").Propose(ctx, state.Commit{Pipeline: "p"}) //nolint:errcheck // it has no majority
 				}
 				c.Crash("primary")

@@ -1,7 +1,6 @@
 package raftnode_test
 
 import (
-	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -67,8 +66,7 @@ func TestPairClaimOperatorsForceGoesPastAClaimThatIsNeverUsed(t *testing.T) {
 		if c.Node("secondary").View().Leading {
 			t.Fatal("it leads by itself although the claim is another's")
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
+		ctx := withTimeout(t, time.Minute)
 		if err := c.TakeOver(ctx, "secondary", "alice", false); !errors.Is(err, cluster.ErrForceRequired) {
 			t.Errorf("takeover without force: got %v, want ErrWarned", err)
 		}

@@ -12,6 +12,7 @@ import (
 	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
+	"scomconnector/test/testmain"
 )
 
 // What the random schedules have found about nodes that were taken in, and hold nothing yet or only
@@ -85,6 +86,7 @@ func TestNodeThatHoldsNothingIsTakenInAgainWhenItsLeaderIsGone(t *testing.T) {
 
 // A large snapshot takes longer than that patience, and the log is empty until all of it has come.
 func TestNodeThatHoldsNothingWaitsForALargeSnapshot(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	pair(t, "operator", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		for i := range 130 {
 			entry := state.Parked{Key: alert.ID{byte(i)}, At: time.Now(), Reason: "x", Payload: make([]byte, 62_000)}

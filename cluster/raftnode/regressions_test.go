@@ -1,7 +1,6 @@
 package raftnode_test
 
 import (
-	"context"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -10,6 +9,7 @@ import (
 	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
+	"scomconnector/test/testmain"
 )
 
 // What the random schedules have found, one test each.
@@ -53,8 +53,7 @@ func TestHandoverThatIsGivenUpTooSoonLeavesOneLeader(t *testing.T) {
 			c.AwaitLeader(10 * time.Second)
 			c.AwaitVoters(3, 10*time.Second)
 			b.Disk("primary").SetDelay(by)
-			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-			defer cancel()
+			ctx := withTimeout(t, 20*time.Second)
 			c.Node("secondary").Transfer(ctx, "secondary", askedFor) //nolint:errcheck // with such a disk it may well fail
 			b.Disk("primary").Heal()
 			c.AwaitLeader(20 * time.Second)
@@ -68,9 +67,7 @@ func TestHandoverThatIsGivenUpTooSoonLeavesOneLeader(t *testing.T) {
 func TestLeaderWhoseDiskHangsWhenItsLinkIsCutEndsWithItsLease(t *testing.T) {
 	three(t, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		b.Disk("primary").SetDelay(time.Hour)
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-		defer cancel()
-		go set(ctx, c.Node("primary"), "during") //nolint:errcheck // it only makes the leader write
+		go set(withTimeout(t, 10*time.Second), c.Node("primary"), "during") //nolint:errcheck // it only makes the leader write
 		synctest.Sleep(100 * time.Millisecond)
 		cut := time.Now()
 		c.Isolate("primary")
@@ -130,6 +127,7 @@ func TestClaimOfANodeThatIsKilledBeforeItUsesItIsUsedAtItsNextStart(t *testing.T
 
 // The share answers late: the claim is won when the other node leads again, by this node's own vote.
 func TestClaimThatIsWonLateWaitsForTheLeaderOfTheMeantimeToStop(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for d := time.Duration(0); d < 4*time.Second; d += 100 * time.Millisecond {
 		pair(t, "claim", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 			b.Claims.SetUnreachable("primary", true)
@@ -151,6 +149,7 @@ func TestClaimThatIsWonLateWaitsForTheLeaderOfTheMeantimeToStop(t *testing.T) {
 
 // While the keeper waits for the share, its node is elected, loses the follower, and uses the same claim as the leader.
 func TestClaimThatTheLeaderHasUsedCausesNoTakeover(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for d := time.Duration(0); d < 4*time.Second; d += 100 * time.Millisecond {
 		pair(t, "claim", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 			b.Claims.SetUnreachable("primary", true)
@@ -173,6 +172,7 @@ func TestClaimThatTheLeaderHasUsedCausesNoTakeover(t *testing.T) {
 
 // A node that is killed between the end of one raft and the start of the next is not an empty one, whatever its sibling holds.
 func TestNodeKilledWhileItTakesOverFormsNoClusterOfItsOwn(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for d := 100 * time.Millisecond; d < 3*time.Second; d += 100 * time.Millisecond {
 		pair(t, "claim", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 			c.Crash("secondary")

@@ -12,6 +12,7 @@ import (
 	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/raftnode"
 	"scomconnector/cluster/state"
+	"scomconnector/test/testmain"
 )
 
 // onSite runs a cluster whose machines keep their IDs. Any false retirement fails the test.
@@ -40,9 +41,7 @@ func mustRemove(t *testing.T, s *clustertest.Site, through, nodeID string) {
 
 func mustNotRemove(t *testing.T, s *clustertest.Site, through, nodeID, want string) {
 	t.Helper()
-	if err := s.Remove(through, nodeID); err == nil || !strings.Contains(err.Error(), want) {
-		t.Errorf("remove %s through %s: got %v, want %q", nodeID, through, err, want)
-	}
+	wantErr(t, s.Remove(through, nodeID), want)
 }
 
 func TestRetirement(t *testing.T) {
@@ -178,6 +177,7 @@ func TestRemovedRunningMemberIsNotAddedAgain(t *testing.T) {
 }
 
 func TestNodesRestartInAnyOrderAfterARemoval(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, m := range clustertest.Three {
 		stay := clustertest.Three.Without(m.NodeID)
 		for first := range stay {

@@ -25,7 +25,7 @@ import (
 )
 
 var (
-	schedules = flag.Int("schedules", 0, "how many random fault schedules are run; 0: as many as SCOMCONNECTOR_SCHEDULES says, else 40, or 5 with -race")
+	schedules = flag.Int("schedules", 0, "how many random fault schedules are run; 0: SCOMCONNECTOR_SCHEDULES, else 6, in CI 40, or 5 with -race")
 	seedFlag  = flag.Uint64("seed", 0, "run only the schedule of this seed, with all that the nodes log; with -schedules that many from it on, without")
 	keepGoing = flag.Bool("keep-going", false, "go on after a schedule that failed, and list all of them in the end")
 )
@@ -46,6 +46,8 @@ func scheduleCount(t *testing.T) (first uint64, n int) {
 		}
 	case testmain.Race:
 		n = testmain.Size(5, 20) // each takes more than ten times as long
+	case !testmain.RequiresReal() && !testmain.IsFullSize():
+		n = 6
 	}
 	return first, n
 }

@@ -139,3 +139,10 @@ func wantErr(t *testing.T, err error, part string) {
 		t.Errorf("got error %v, want one with %q", err, part)
 	}
 }
+
+// withTimeout returns a context that ends after d, or with the test.
+func withTimeout(t *testing.T, d time.Duration) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), d)
+	t.Cleanup(cancel)
+	return ctx
+}

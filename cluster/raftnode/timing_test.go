@@ -9,6 +9,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/clustertest"
+	"scomconnector/test/testmain"
 )
 
 // withTiming runs f on a whole cluster that the Primary leads.
@@ -33,6 +34,7 @@ func eachShape(t *testing.T, f func(t *testing.T, shape clustertest.Shape, takeo
 
 // The pauses begin at every phase of the heartbeats, and half of them while a change is being committed.
 func TestRelaxedOutlastsPausesOfAnyNode(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	eachShape(t, func(t *testing.T, shape clustertest.Shape, takeover string) {
 		withTiming(t, shape, "relaxed", takeover, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 			for round := range 20 {
@@ -60,6 +62,7 @@ func TestRelaxedOutlastsPausesOfAnyNode(t *testing.T) {
 
 // If only the witness has the leader's last entry, only the witness can be elected, and it has to hand over.
 func TestRelaxedReplacesALostMachineWithinThreeSeconds(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for name, witnessAhead := range map[string]bool{"logs are equal": false, "the witness is ahead": true} {
 		t.Run(name, func(t *testing.T) {
 			withTiming(t, clustertest.Three, "relaxed", "", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
@@ -86,6 +89,7 @@ func TestRelaxedReplacesALostMachineWithinThreeSeconds(t *testing.T) {
 
 // The manual's procedure: the witness, the standby and then the leader are restarted with the new Timing.
 func TestTimingIsChangedNodeByNode(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	for _, way := range [][2]string{{"lan", "relaxed"}, {"relaxed", "lan"}} {
 		t.Run(way[0]+" to "+way[1], func(t *testing.T) {
 			eachShape(t, func(t *testing.T, shape clustertest.Shape, takeover string) {
@@ -130,6 +134,7 @@ func restart(t *testing.T, c *clustertest.Cluster, nodeID string) {
 // Whichever nodes have the new Timing already, a leader that loses its links, one after the other, stops before another node leads:
 // the Cluster fails the test if two leads overlap.
 func TestMixedTimingsNeverGiveTwoLeaders(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	eachShape(t, func(t *testing.T, shape clustertest.Shape, takeover string) {
 		for changed := 1; changed < 1<<len(shape)-1; changed++ { // a bit for each member
 			for _, cutFirst := range shape[1:] {

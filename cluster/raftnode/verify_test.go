@@ -38,8 +38,8 @@ func open(cfg Config) (*Node, error) {
 	return Open(cfg, hclog.NewNullLogger(), prometheus.NewRegistry())
 }
 
-// solo runs f while a single node leads on the folder.
-func solo(t testing.TB, dir string, f func(n *Node, term cluster.Term)) {
+// startSolo runs a single node on the folder. The channels receive Run's result and each term.
+func startSolo(t testing.TB, dir string) (*Node, chan error, chan cluster.Term) {
 	t.Helper()
 	n, err := open(soloConfig(dir))
 	if err != nil {
@@ -53,6 +53,13 @@ func solo(t testing.TB, dir string, f func(n *Node, term cluster.Term)) {
 			return nil
 		})
 	}()
+	return n, done, leading
+}
+
+// solo runs f while a single node leads on the folder.
+func solo(t testing.TB, dir string, f func(n *Node, term cluster.Term)) {
+	t.Helper()
+	n, done, leading := startSolo(t, dir)
 	select {
 	case term := <-leading:
 		f(n, term)

@@ -53,8 +53,7 @@ func TestNodeInMaintenanceNeitherLeadsNorIsHandedTo(t *testing.T) {
 		if cause := c.Node("secondary").View().State.LeaderChanges()[0].Cause; cause != string(cluster.CauseMaintenance) {
 			t.Errorf("cause: got %q", cause)
 		}
-		err := c.Node("secondary").Transfer(t.Context(), "primary", askedFor)
-		wantErr(t, err, "maintenance")
+		wantErr(t, c.Node("secondary").Transfer(t.Context(), "primary", askedFor), "maintenance")
 		c.Crash("secondary")
 		synctest.Sleep(time.Minute)
 		if c.Node("primary").View().Leading {
@@ -111,17 +110,22 @@ func TestTakeoverOfThreeWithTheOthersCutOffYieldsToNobodyAndTheyYield(t *testing
 	})
 }
 
+// restartAs restarts the nodes one at a time, with other Members in their files.
+func restartAs(c *clustertest.Cluster, b *clustertest.Memory, shape clustertest.Shape, ids ...string) {
+	b.Shape = shape
+	for _, id := range ids {
+		c.Stop(id) //nolint:errcheck // what counts is that it comes back
+		c.Start(id)
+		c.AwaitLeader(10 * time.Second)
+		c.Eventually(10*time.Second, id+" follows", func() bool { return c.Node(id).View().Leader != "" })
+	}
+}
+
 // A pair that still counts a witness which is in no file any more, and gone, needs both its nodes: the leader that took the vote of one that
 // restarted was left with a vote that nobody could give, and nobody was ever elected again.
 func TestPairThatStillCountsALostWitnessIsThereAgainWithBothNodes(t *testing.T) {
 	three(t, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
-		b.Shape = clustertest.Pair
-		for _, id := range []string{"secondary", "primary"} {
-			c.Stop(id) //nolint:errcheck // what counts is that it comes back
-			c.Start(id)
-			c.AwaitLeader(10 * time.Second)
-			c.Eventually(10*time.Second, id+" follows", func() bool { return c.Node(id).View().Leader != "" })
-		}
+		restartAs(c, b, clustertest.Pair, "secondary", "primary")
 		c.Crash("witness")
 		leader := c.AwaitLeader(10 * time.Second)
 		follower := map[string]string{"primary": "secondary", "secondary": "primary"}[leader]
@@ -142,18 +146,10 @@ func TestWitnessIsAddedLaterAndRemovedAgain(t *testing.T) {
 		c.Start("primary", "secondary")
 		c.AwaitLeader(10 * time.Second)
 		c.AwaitVoters(2, 10*time.Second)
-		restart := func(shape clustertest.Shape, ids ...string) {
-			b.Shape = shape
-			for _, id := range ids {
-				c.Stop(id) //nolint:errcheck // what counts is that it comes back
-				c.Start(id)
-				c.AwaitLeader(10 * time.Second)
-				c.Eventually(10*time.Second, id+" follows", func() bool { return c.Node(id).View().Leader != "" })
-			}
-		}
+
 		b.Shape = clustertest.Three
 		c.Start("witness")
-		restart(clustertest.Three, "secondary", "primary")
+		restartAs(c, b, clustertest.Three, "secondary", "primary")
 		c.AwaitVoters(3, 10*time.Second)
 		mustSet(t, c.Node("witness"), "with a witness")
 
@@ -164,7 +160,7 @@ func TestWitnessIsAddedLaterAndRemovedAgain(t *testing.T) {
 		}
 		c.Stop("witness") //nolint:errcheck // as above
 		others := map[string]string{"primary": "secondary", "secondary": "primary"}
-		restart(clustertest.Pair, others[leader], leader)
+		restartAs(c, b, clustertest.Pair, others[leader], leader)
 		requireNoError(t, c.Node("primary").(cluster.MemberAdmin).Remove(t.Context(), "witness"))
 		c.AwaitVoters(2, 10*time.Second)
 		if err := c.Node("primary").(cluster.MemberAdmin).Remove(t.Context(), "witness"); err != nil {

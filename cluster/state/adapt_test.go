@@ -8,6 +8,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/ledger"
+	"scomconnector/test/testmain"
 )
 
 // merged applies an op as the winner's leader does, and checks that doing so again changes nothing.
@@ -155,6 +156,7 @@ func TestAPipelineThatOnlyTheOtherSideHasIsTakenWhole(t *testing.T) {
 }
 
 func TestAFullMapDoesNotRefuseAMerge(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	winner := filled(t, MaxRemembered-500)
 	theirs := Commit{Pipeline: winner.Pipelines()[0].Name}
 	for i := range 501 {

@@ -85,6 +85,8 @@ func TestAdoptedSettingsKeepTheirAuthorsAndTheLimit(t *testing.T) {
 	}
 }
 
+func sumOf(text string) uint64 { return ConfigVersion{Text: []byte(text)}.Sum() }
+
 func TestSumsTellTextsApart(t *testing.T) {
 	a := ConfigVersion{Version: 1, Text: []byte("a"), Author: "ann", At: t0}
 	same := ConfigVersion{Version: 2, Text: []byte("a")}

@@ -15,11 +15,12 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/ledger"
+	"scomconnector/test/testmain"
 )
 
 var (
 	seedFlag  = flag.Uint64("seed", 0, "run only this seed of the random histories; with -histories that many from it on")
-	histories = flag.Int("histories", 0, "how many random histories to run; 0: 8")
+	histories = flag.Int("histories", 0, "how many random histories to run; 0: 4, in CI 8")
 )
 
 // model is the delivered state written the obvious way: plain maps, everything looked at each time,
@@ -246,7 +247,10 @@ func (p *modelPipe) blank() bool {
 }
 
 func TestRandomHistoriesAgreeWithTheModel(t *testing.T) {
-	first, n := uint64(1), cmp.Or(*histories, 8)
+	first, n := uint64(1), cmp.Or(*histories, 4)
+	if testmain.RequiresReal() {
+		n = cmp.Or(*histories, 8)
+	}
 	if *seedFlag != 0 {
 		first, n = *seedFlag, max(*histories, 1)
 	}

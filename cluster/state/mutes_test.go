@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"scomconnector/poller/kit/hostname"
+	"scomconnector/test/testmain"
 )
 
 // muteOf ends so many hours after t0.
@@ -76,6 +77,7 @@ func TestAKnownMuteCanOnlyEndEarlier(t *testing.T) {
 }
 
 func TestAtTheLimitAnEndedMuteMakesRoom(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	s := started(t)
 	for i := range maxMutes - 1 {
 		mustApply(t, s, 1, SetMute{Mute: muteOf(fmt.Sprint("active", i), 8)})

@@ -11,33 +11,6 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-func TestEachChangeOfTheOutboxIsSignalled(t *testing.T) {
-	s := started(t)
-	changed := s.OutboxChanged()
-	signalled := func(what string) {
-		t.Helper()
-		if !isClosed(changed) {
-			t.Errorf("%s: who waits was not told", what)
-		}
-		changed = s.OutboxChanged()
-	}
-	for _, op := range []Op{accept(named("a", 1)), begin(ms0, "a"), settle(t0, RequestRejected, "a"),
-		retry("a"), settle(t0, RequestRejected, "a"), Discard{IDs: []string{"a"}},
-		AdoptOutbox{Node: "n", Requests: []CloseRequest{named("b", 1)}}} {
-		mustApply(t, s, 1, op)
-		signalled(fmt.Sprintf("%T", op))
-	}
-	for _, op := range []Op{accept(named("b", 1)), settle(t0, RequestDone, "a"), Commit{Pipeline: "p"},
-		AdoptOutbox{Node: "n", Requests: []CloseRequest{named("b", 1)}}} {
-		mustApply(t, s, 1, op)
-		if isClosed(changed) {
-			t.Errorf("%T changed nothing there, and a change was signalled", op)
-		}
-	}
-	requireNoError(t, s.Restore(bytes.NewReader(snapshotBytes(t, New()))))
-	signalled("restore")
-}
-
 func begin(seen alert.Millis, ids ...string) Op {
 	var op Begin
 	for _, id := range ids {

@@ -54,16 +54,16 @@ func TestAnOrderLastsUntilTheAlertIsSent(t *testing.T) {
 	}
 }
 
-func TestLoadingAWholeStateWakesTheWaitersForSendRequests(t *testing.T) {
+func TestLoadingAWholeStateWakesTheWaiters(t *testing.T) {
 	source := started(t)
 	mustApply(t, source, 1, Commit{Pipeline: "p", Start: true, Cursor: ms0})
 	mustApply(t, source, 1, send(1))
 
 	s := New()
-	changed := s.SendRequestsChanged()
+	changed, outboxChanged := s.SendRequestsChanged(), s.OutboxChanged()
 	requireNoError(t, s.Restore(bytes.NewReader(snapshotBytes(t, source))))
-	if !isClosed(changed) {
-		t.Error("Restore woke no waiter")
+	if !isClosed(changed) || !isClosed(outboxChanged) {
+		t.Error("Restore did not wake every waiter")
 	}
 
 	s = New()

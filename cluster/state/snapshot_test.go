@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/test/testmain"
 )
 
 // furnished is a state with something of everything, n versions among it.
@@ -80,6 +81,7 @@ func TestASnapshotRestoresEverything(t *testing.T) {
 }
 
 func TestADamagedSnapshotReplacesNothing(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	good := snapshotBytes(t, furnished(t, 50))
 	s := started(t)
@@ -149,6 +151,7 @@ func TestASnapshotWithListsOutOfOrderIsRefused(t *testing.T) {
 }
 
 func TestFaultsOfTheStoreAreReported(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	s := furnished(t, 100)
 	size := len(snapshotBytes(t, s))
 	for left := range size {
@@ -197,6 +200,7 @@ func TestASnapshotStaysAsItWasTaken(t *testing.T) {
 }
 
 func TestReadersAndSnapshotsRunBesideApply(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	s := furnished(t, 2000)
 	stop := make(chan struct{})
 	var wg sync.WaitGroup

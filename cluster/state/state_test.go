@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/test/testmain"
 )
 
 var t0 = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
@@ -177,6 +178,7 @@ func TestARewindForgetsWhatWasDeliveredFromThereOn(t *testing.T) {
 	s := started(t)
 	old, edge, young := alert.Version{ID: testID(1), LastModified: ms0}, alert.Version{ID: testID(2), LastModified: ms0 + 10}, alert.Version{ID: testID(3), LastModified: ms0 + 20, State: 255}
 	mustApply(t, s, 1, Commit{Pipeline: "p", Start: true, Floor: ms0 + 15, Cursor: ms0 + 30, Sent: asSent(old, edge, young)})
+	mustApply(t, s, 1, Commit{Pipeline: "p", Sent: asSent(old)}) // a repeated version counts once
 	mustApply(t, s, 1, Rewind{Pipeline: "p", To: ms0 + 10, Author: "ann", At: t0})
 	if _, ok := recorded(s, "p", old.ID); !ok {
 		t.Error("a version from before the new cursor was forgotten")
@@ -221,6 +223,7 @@ func TestForgetDropsOldClosedVersionsAndNeverOpenOnes(t *testing.T) {
 }
 
 func TestAFullDeliveredMapRefusesTheWholeCommit(t *testing.T) {
+	testmain.SkipUnlessReal(t)
 	t.Parallel()
 	s := started(t)
 	const step = 3000
