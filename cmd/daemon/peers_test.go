@@ -51,9 +51,9 @@ func TestEveryReleasedRequestIsAnswered(t *testing.T) {
 	for request, want := range map[string]string{
 		`{"ask":"work"}`: `"version":1`,
 		`{"ask":"settings","settings":"eyJGaWx0ciI6MX0="}`:                       `Filtr`,
-		`{"ask":"extended mute","id":"a"}`:                                       `"refusal"`,
-		`{"ask":"preview extended mute","id":"a"}`:                               `{`,
-		`{"ask":"send ended","destination":"default","ended":true}`:              `"pending":true`,
+		`{"ask":"list mute","id":"a"}`:                                           `"refusal"`,
+		`{"ask":"preview list mute","id":"a"}`:                                   `{`,
+		`{"ask":"send open","destination":"default","ended":true}`:               `"pending":true`,
 		`{"ask":"certificates"}`:                                                 `{`,
 		`{"ask":"report"}`:                                                       `"level"`,
 		`{"ask":"resend","id":"a","pipeline":"alerts/default","key":` + id + `}`: `"fault":"no pipeline"`,
