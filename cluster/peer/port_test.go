@@ -14,13 +14,18 @@ import (
 // openPort accepts every caller at id:8086 until the test ends.
 func openPort(t *testing.T, network *pipenet.Net, id string, take func(net.Conn)) *Port {
 	t.Helper()
+	return openSecurePort(t, network, id, TLS{}, take)
+}
+
+func openSecurePort(t *testing.T, network *pipenet.Net, id string, tls TLS, take func(net.Conn)) *Port {
+	t.Helper()
 	ln, err := network.Listen(id + ":8086")
 	if err != nil {
 		t.Fatal(err)
 	}
 	own := Greeting{NodeID: id, Process: rand.Text(), MaxKind: state.MaxKind}
 	p := &Port{
-		Listener: ln, Dial: network.Dialer(id), LocalGreeting: func() Greeting { return own },
+		Listener: ln, TLS: tls, Dial: network.Dialer(id), LocalGreeting: func() Greeting { return own },
 		CheckCaller: func(byte, Greeting) string { return "" }, Handle: func(_ byte, _ Greeting, c net.Conn) { take(c) },
 	}
 	p.UseMachines(NewMachines(id), id, nil)
