@@ -64,9 +64,7 @@ func eachRelease(t *testing.T, f func(t *testing.T, k kept)) {
 				t.Fatal(err)
 			}
 			var k kept
-			if err := json.NewDecoder(z).Decode(&k); err != nil {
-				t.Fatal(err)
-			}
+			requireNoError(t, json.NewDecoder(z).Decode(&k))
 			f(t, k)
 		})
 	}
@@ -76,12 +74,8 @@ func eachRelease(t *testing.T, f func(t *testing.T, k kept)) {
 func TestKeysOfEachReleaseOpenWhole(t *testing.T) {
 	eachRelease(t, func(t *testing.T, k kept) {
 		r, want := newReplica(), state.New()
-		if err := r.load(k.Revision, k.items()); err != nil {
-			t.Fatal(err)
-		}
-		if err := want.Restore(bytes.NewReader(k.Snapshot)); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, r.load(k.Revision, k.items()))
+		requireNoError(t, want.Restore(bytes.NewReader(k.Snapshot)))
 		if r.damageText != "" || r.unknownKey != "" || !bytes.Equal(clustertest.SnapshotBytes(t, r.state), clustertest.SnapshotBytes(t, want)) {
 			t.Errorf("it is another state; damaged %q, later %q", r.damageText, r.unknownKey)
 		}
@@ -116,9 +110,7 @@ func TestAMachineThatAReleaseHasRetiredFindsItsKey(t *testing.T) {
 func TestPartsAreWrittenAsEachReleaseReadsThem(t *testing.T) {
 	eachRelease(t, func(t *testing.T, k kept) {
 		r := newReplica()
-		if err := r.load(k.Revision, k.items()); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, r.load(k.Revision, k.items()))
 		pipes := map[string]string{} // store -> pipeline
 		for name, store := range r.stores {
 			pipes[store] = name
@@ -321,9 +313,7 @@ func TestAFullPrefixIsReadBack(t *testing.T) {
 		}
 		k.Snapshot = snapshot.Bytes()
 		read := newReplica()
-		if err := read.load(k.Revision, k.items()); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, read.load(k.Revision, k.items()))
 		if read.damageText != "" || !bytes.Equal(clustertest.SnapshotBytes(t, read.state), clustertest.SnapshotBytes(t, c.Node("primary").View().State)) {
 			t.Errorf("it is another state; damaged %q", read.damageText)
 		}
@@ -341,11 +331,7 @@ func TestAFullPrefixIsReadBack(t *testing.T) {
 		}
 		defer file.Close()
 		z := gzip.NewWriter(file)
-		if err := json.NewEncoder(z).Encode(k); err != nil {
-			t.Fatal(err)
-		}
-		if err := z.Close(); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, json.NewEncoder(z).Encode(k))
+		requireNoError(t, z.Close())
 	})
 }

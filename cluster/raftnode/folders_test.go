@@ -105,9 +105,7 @@ func snapshotOfRelease(t *testing.T, name string) []byte {
 	}
 	s := state.New()
 	sum := sha256.New()
-	if err := s.Restore(io.TeeReader(z, sum)); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, s.Restore(io.TeeReader(z, sum)))
 	if want, err := os.ReadFile(name + ".sum"); err != nil || fmt.Sprintf("%x\n", sum.Sum(nil)) != string(want) {
 		t.Fatalf("the snapshot has the sum %x, want %s (%v)", sum.Sum(nil), want, err)
 	}
@@ -125,9 +123,7 @@ func keep(t *testing.T, name string) {
 		fillToLimits(t, n, term, "before")
 		amendToLimits(t, n, term, 'b')
 		addMutesAndSummaries(t, n, term, "before")
-		if err := n.raft.inst.Load().raft.Snapshot().Error(); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, n.raft.inst.Load().raft.Snapshot().Error())
 		commitN(t, term, 200, 230)
 		fillToLimits(t, n, term, "after")
 		amendToLimits(t, n, term, 'a')
@@ -140,13 +136,9 @@ func keep(t *testing.T, name string) {
 	var packed bytes.Buffer
 	z := gzip.NewWriter(&packed)
 	_, err := z.Write(snapshot)
-	if err := errors.Join(err, z.Close()); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, errors.Join(err, z.Close()))
 	sum := fmt.Appendf(nil, "%x\n", sha256.Sum256(snapshot))
-	if err := errors.Join(os.WriteFile(name+".snapshot.gz", packed.Bytes(), 0o644), os.WriteFile(name+".sum", sum, 0o644)); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, errors.Join(os.WriteFile(name+".snapshot.gz", packed.Bytes(), 0o644), os.WriteFile(name+".sum", sum, 0o644)))
 }
 
 // fillToLimits proposes commands at each limit, and those beyond it that are refused only when they are applied. The part tells one
@@ -339,9 +331,7 @@ func pack(t *testing.T, dir, path string) {
 		t.Fatal(err)
 	}
 	w := tar.NewWriter(z)
-	if err := errors.Join(w.AddFS(os.DirFS(dir)), w.Close(), z.Close(), f.Close()); err != nil {
-		t.Fatal(err)
-	}
+	requireNoError(t, errors.Join(w.AddFS(os.DirFS(dir)), w.Close(), z.Close(), f.Close()))
 }
 
 func unpack(t *testing.T, path string) (dir string) {

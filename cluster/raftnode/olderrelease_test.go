@@ -33,9 +33,7 @@ func TestAnOlderNodeThatHasTakenOverRejoinsTheUpgradedOne(t *testing.T) {
 		b.Older.Set("primary", true)
 		c.Start()
 		c.AwaitVoters(2, time.Minute)
-		if err := c.Stop("primary"); err != nil {
-			t.Fatal(err)
-		}
+		requireNoError(t, c.Stop("primary"))
 		c.Eventually(time.Minute, "the secondary continues alone", func() bool { return voters(c, "secondary") == 1 })
 		c.Crash("secondary")
 

@@ -40,18 +40,14 @@ func (w *wine) path(name string) string { return filepath.Join(w.dir, "drive_c",
 func (w *wine) putOpen(name string) {
 	w.t.Helper()
 	path := w.path(name)
-	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, nil, 0o644), os.Chmod(path, 0o644)); err != nil {
-		w.t.Fatal(err)
-	}
+	must(w.t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, nil, 0o644), os.Chmod(path, 0o644)))
 }
 
 // secondDrive makes the drive S, and returns its name for path.
 func (w *wine) secondDrive() string {
 	w.t.Helper()
 	const name = "../drive_s"
-	if err := errors.Join(os.Mkdir(w.path(name), 0o700), os.Symlink(name, filepath.Join(w.dir, "dosdevices", "s:"))); err != nil {
-		w.t.Fatal(err)
-	}
+	must(w.t, errors.Join(os.Mkdir(w.path(name), 0o700), os.Symlink(name, filepath.Join(w.dir, "dosdevices", "s:"))))
 	return name
 }
 

@@ -18,9 +18,7 @@ func TestTheAgentsInstallerUnderWine_Slow(t *testing.T) {
 	tools := filepath.Join(w.dir, "drive_c", "tools")
 	w.build("tools/certutil.exe", "scomconnector/test/agenttools")
 	for _, tool := range []string{"certreq.exe", "net.exe"} {
-		if err := os.Link(filepath.Join(tools, "certutil.exe"), filepath.Join(tools, tool)); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.Link(filepath.Join(tools, "certutil.exe"), filepath.Join(tools, tool)))
 	}
 	name, err := os.Hostname() // Wine's COMPUTERNAME comes from it
 	if err != nil {
@@ -39,9 +37,7 @@ func TestTheAgentsInstallerUnderWine_Slow(t *testing.T) {
 		return string(out)
 	}
 	in("openssl", "req", "-new", "-newhdr", "-newkey", "rsa:2048", "-nodes", "-keyout", "key", "-subj", "/CN="+name, "-out", "agent.req")
-	if err := os.WriteFile(filepath.Join(dir, "names"), []byte(name), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(filepath.Join(dir, "names"), []byte(name), 0o600))
 	program, err := rig.Program()
 	if err != nil {
 		t.Fatal(err)
@@ -53,9 +49,7 @@ func TestTheAgentsInstallerUnderWine_Slow(t *testing.T) {
 	run := func(failing string) (said, calls string, err error) {
 		t.Helper()
 		log := filepath.Join(w.dir, "drive_c", "log")
-		if err := os.WriteFile(log, nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(log, nil, 0o600))
 		w.env = append(w.env, "AGENTTOOLS_FAIL="+failing)
 		said, err = w.try("cmd", "/c", `C:\tools\`+name+"-install.cmd")
 		noted, readErr := os.ReadFile(log)

@@ -46,9 +46,7 @@ func TestTheManualsEntryWorksWithARealAlertmanager(t *testing.T) {
 	entry := strings.Replace(rig.DestinationEntry(t, "alertmanager"), "localhost:9093", address, 1)
 	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: `"LowerTimeoutBound": 1, "UpperTimeoutBound": 2, "Destinations": [` + entry + "],"})
 	node, am := p.Procs[0], &rig.Process{Testbed: p, ID: "alertmanager", Dir: p.Path("alertmanager")}
-	if err := os.Mkdir(am.Dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Mkdir(am.Dir, 0o700))
 	p.Procs = append(p.Procs, am)
 	p.WriteFile(filepath.Join(am.Dir, "config.yml"), fmt.Sprintf(`global: {resolve_timeout: 1s}
 route: {receiver: pager, group_by: [alertname], group_wait: 10ms, group_interval: 200ms}

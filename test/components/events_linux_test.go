@@ -196,9 +196,7 @@ func TestEventsReachOtherDestinations_Slow(t *testing.T) {
 	}
 	t.Cleanup(hook.Close)
 	ca := filepath.Join(t.TempDir(), "azure.pem")
-	if err := os.WriteFile(ca, cert.CertPEM, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(ca, cert.CertPEM, 0o600))
 	url := strings.TrimSuffix(azure.URL(), "/")
 	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: fmt.Sprintf(`"MinPollCycleTime": 0.5, "IsActiveEventPolling": true, "Destinations": [
 		{"Name": "workspace", "Type": "azure-logs", "Url": %q, "Authority": %[1]q, "CaFile": %q, "RuleId": "dcr-%s", "Stream": "Custom-ScomAlerts", "EventStream": "Custom-ScomEvents",

@@ -51,9 +51,7 @@ func haproxy(t *testing.T, p *rig.Testbed, log io.Writer) (address string) {
 	}
 	cmd := exec.Command(path, "-db", "-f", file)
 	cmd.Stdout = log
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, cmd.Start())
 	t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
 	return front
 }

@@ -69,9 +69,7 @@ func (s *httpsSite) start(id string) {
 }
 
 func (s *httpsSite) stop(pr *rig.Process) {
-	if err := pr.Stop(); err != nil {
-		s.t.Fatal(err)
-	}
+	must(s.t, pr.Stop())
 }
 
 func (s *httpsSite) joinOthers() {

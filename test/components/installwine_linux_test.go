@@ -64,9 +64,7 @@ func TestANodeIsInstalledAndRebuiltUnderWine_Slow(t *testing.T) {
 	w.do(program, "backup", `C:\primary.backup`, "--passphrase-file", `C:\passphrase`)
 	w.wantClosed("setup", "primary.backup", "ProgramData/scomconnector/secret.key")
 	w.do(program, "service", "stop")
-	if err := errors.Join(os.RemoveAll(p.Path("ProgramData", "scomconnector")), os.RemoveAll(w.path(dataDir))); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errors.Join(os.RemoveAll(p.Path("ProgramData", "scomconnector")), os.RemoveAll(w.path(dataDir))))
 	// The start type that an operator has chosen stays. Wine's sc.exe cannot change it, so the service is created again.
 	joinWith := func(startType string) (string, error) {
 		w.do(program, "service", "uninstall")

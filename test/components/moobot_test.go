@@ -278,9 +278,7 @@ func TestLAMMapsEveryFieldOfOurEvents(t *testing.T) {
 		t.Fatal(err)
 	}
 	var event map[string]any
-	if err := json.Unmarshal(b, &event); err != nil {
-		t.Fatal(err)
-	}
+	must(t, json.Unmarshal(b, &event))
 	for name := range event {
 		if mapped[name] != "$"+name {
 			t.Errorf("an event's %s is mapped from %q, want $%s", name, mapped[name], name)

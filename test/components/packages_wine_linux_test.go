@@ -70,9 +70,7 @@ func TestTheMSIUnderWine_Slow(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	dataDir := w.secondDrive() + "/data"
-	if err := os.Rename(filepath.Join(home, "data"), w.path(dataDir)); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Rename(filepath.Join(home, "data"), w.path(dataDir)))
 	p.EditFile(settings, `"DataDir": "data"`, `"DataDir": "S:/data"`)
 	before := p.ReadFile(settings)
 	w.awaitStart(installed)

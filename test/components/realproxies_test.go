@@ -17,9 +17,7 @@ import (
 // openFolder is a folder that servers without root's rights may write in.
 func (b *bench) openFolder(name string) string {
 	b.t.Helper()
-	if err := os.Mkdir(b.path(name), 0o777); err != nil {
-		b.t.Fatal(err)
-	}
+	must(b.t, os.Mkdir(b.path(name), 0o777))
 	if err := os.Chmod(b.path(name), 0o777); err != nil { // whatever the umask
 		b.t.Fatal(err)
 	}
@@ -53,9 +51,7 @@ func newSquid(b *bench, user, password string) string {
 	b.needs("squid")
 	logs := b.openFolder("squid")
 	asker := b.put("asker", fmt.Sprintf("#!/bin/sh\nwhile read -r user password; do\n  if [ \"$user $password\" = '%s %s' ]; then echo OK; else echo ERR; fi\ndone\n", user, password))
-	if err := os.Chmod(asker, 0o755); err != nil {
-		b.t.Fatal(err)
-	}
+	must(b.t, os.Chmod(asker, 0o755))
 	address := freeport.Reserve(b.t)
 	conf := b.put("squid.conf", fmt.Sprintf(`http_port %s
 pid_filename %s/pid

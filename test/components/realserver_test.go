@@ -38,9 +38,7 @@ func newBench(t *testing.T) *bench {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	if err := os.Chmod(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Chmod(dir, 0o755))
 	return &bench{t, dir}
 }
 
@@ -48,9 +46,7 @@ func (b *bench) path(name string) string { return filepath.Join(b.dir, name) }
 
 func (b *bench) put(name, text string) string {
 	b.t.Helper()
-	if err := os.WriteFile(b.path(name), []byte(text), 0o644); err != nil {
-		b.t.Fatal(err)
-	}
+	must(b.t, os.WriteFile(b.path(name), []byte(text), 0o644))
 	return b.path(name)
 }
 
@@ -84,9 +80,7 @@ func (b *bench) serve(env []string, address, name string, args ...string) {
 	cmd := exec.Command(name, args...)
 	cmd.Env = append(os.Environ(), env...)
 	cmd.Stdout, cmd.Stderr = log, log
-	if err := cmd.Start(); err != nil {
-		b.t.Fatal(err)
-	}
+	must(b.t, cmd.Start())
 	done := make(chan struct{})
 	go func() { cmd.Wait(); close(done) }()
 	b.t.Cleanup(func() {
@@ -200,9 +194,7 @@ kdc = FILE:%[3]s/kdc.log
 	r.admin("addprinc -randkey HTTP/localhost")
 	r.admin("ktadd -k " + b.path("http.keytab") + " HTTP/localhost")
 	r.admin("ktadd -k " + b.path("robot.keytab") + " robot")
-	if err := os.Chmod(b.path("http.keytab"), 0o644); err != nil {
-		b.t.Fatal(err)
-	}
+	must(b.t, os.Chmod(b.path("http.keytab"), 0o644))
 	b.serve(r.env, address, "krb5kdc", "-n", "-r", realmName)
 	return r
 }

@@ -126,9 +126,7 @@ func checkLicenses(t *testing.T, dist, unpacked string) {
 	info, errInfo := buildinfo.ReadFile(filepath.Join(unpacked, "scomconnector"))
 	text, errText := os.ReadFile(filepath.Join(unpacked, licensesFile))
 	encoded, errBill := os.ReadFile(filepath.Join(dist, "scomconnector-test-linux-amd64.cdx.json"))
-	if err := errors.Join(errInfo, errText, errBill, json.Unmarshal(encoded, &bill)); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errors.Join(errInfo, errText, errBill, json.Unmarshal(encoded, &bill)))
 	if got, want := len(bill.Components), len(info.Deps)+1; got != want {
 		t.Errorf("the bill has %d components, want %d with Go itself", got, want)
 	}
@@ -178,9 +176,7 @@ func unpack(t *testing.T, archive string) string {
 		top, _, _ = strings.Cut(h.Name, "/")
 		text, err := io.ReadAll(tr)
 		path := filepath.Join(dir, h.Name)
-		if err := errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, text, h.FileInfo().Mode())); err != nil {
-			t.Fatal(err)
-		}
+		must(t, errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, text, h.FileInfo().Mode())))
 	}
 }
 

@@ -24,9 +24,7 @@ func (w *wine) console(built sdktest.Installation) {
 	t.Helper()
 	const folder = `C:\Program Files\Microsoft System Center\Operations Manager\Console`
 	sdk := filepath.Join(w.dir, "drive_c", "Program Files", "Microsoft System Center", "Operations Manager", "Console", "SDK Binaries")
-	if err := os.CopyFS(sdk, os.DirFS(built.Folder)); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.CopyFS(sdk, os.DirFS(built.Folder)))
 	w.do("reg.exe", "add", `HKLM\SOFTWARE\Microsoft\System Center Operations Manager\12\Setup\Console`, "/v", "InstallDirectory", "/d", folder+`\`, "/f")
 	w.build("scomsdk.exe", "scomconnector/test/sdkrelay")
 
@@ -36,9 +34,7 @@ func (w *wine) console(built sdktest.Installation) {
 	}
 	var running sync.WaitGroup
 	t.Cleanup(func() { l.Close(); running.Wait() })
-	if err := os.WriteFile(filepath.Join(w.dir, "drive_c", "scomsdk.address"), []byte(l.Addr().String()), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(filepath.Join(w.dir, "drive_c", "scomsdk.address"), []byte(l.Addr().String()), 0o600))
 	running.Go(func() {
 		for {
 			conn, err := l.Accept()
@@ -72,9 +68,7 @@ func TestSCOMsSDKUnderWine_Slow(t *testing.T) {
 	})
 	service := sdktest.Serve(t, p.Group)
 	service.SetAgents([]sdktest.Server{{Name: "ms1"}, {Name: "ms2"}}, []sdktest.Agent{{ID: "00000000-0000-0000-0000-000000000001", Name: "srv1", Primary: "ms1", Failover: []string{"ms2"}, Health: "Success"}})
-	if err := os.WriteFile(filepath.Join(w.dir, "drive_c", "password"), []byte("simulated\r\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(filepath.Join(w.dir, "drive_c", "password"), []byte("simulated\r\n"), 0o600))
 	says := func(want string, args ...string) {
 		t.Helper()
 		if out, err := w.try(append([]string{program}, args...)...); !strings.Contains(out, want) {

@@ -69,9 +69,7 @@ func rootFiles(t *testing.T) []byte {
 	w := tar.NewWriter(&b)
 	put := func(h tar.Header, text string) {
 		h.Size = int64(len(text))
-		if err := w.WriteHeader(&h); err != nil {
-			t.Fatal(err)
-		}
+		must(t, w.WriteHeader(&h))
 		if _, err := w.Write([]byte(text)); err != nil {
 			t.Fatal(err)
 		}
@@ -94,9 +92,7 @@ func rootFiles(t *testing.T) []byte {
 	} {
 		put(tar.Header{Name: name, Typeflag: tar.TypeReg, Mode: 0o644}, text)
 	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, w.Close())
 	return b.Bytes()
 }
 

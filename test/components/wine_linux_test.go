@@ -41,9 +41,7 @@ func initWine(t *testing.T, dir string) {
 	w.server("--wait") // it writes the registry when it ends
 	// Go's runtime takes its random numbers from a library that Wine 8 has not.
 	library := forwarder("bcryptprimitives.dll", "ProcessPrng", "advapi32.SystemFunction036")
-	if err := os.WriteFile(filepath.Join(dir, "drive_c/windows/system32/bcryptprimitives.dll"), library, 0o755); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(filepath.Join(dir, "drive_c/windows/system32/bcryptprimitives.dll"), library, 0o755))
 }
 
 func newWine(t *testing.T) *wine {
@@ -61,9 +59,7 @@ func newWine(t *testing.T) *wine {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := person.Start(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, person.Start())
 	t.Cleanup(func() { stdin.Close(); person.Wait() })
 	return w
 }

@@ -45,9 +45,7 @@ func TestAnUpgradeOnlyAddsFieldsAndSendsNoOpenAlertAgain_Slow(t *testing.T) {
 	node := p.Procs[0]
 	path := filepath.Join(node.Dir, "SCOMConnectorConfig.json")
 	var shared map[string]any
-	if err := json.Unmarshal(p.ReadFile(path), &shared); err != nil {
-		t.Fatal(err)
-	}
+	must(t, json.Unmarshal(p.ReadFile(path), &shared))
 	var entries []map[string]any
 	for _, c := range fieldChanges {
 		entry := maps.Clone(c.entry)
@@ -121,9 +119,7 @@ func fieldsOf(t *testing.T, body, id string) map[string]string {
 		fields[path] = momentInText.ReplaceAllString(strings.ReplaceAll(fmt.Sprint(value), id, "ID"), "TIME")
 	}
 	var request any
-	if err := json.Unmarshal([]byte(body), &request); err != nil {
-		t.Fatal(err)
-	}
+	must(t, json.Unmarshal([]byte(body), &request))
 	walk("", request)
 	return fields
 }

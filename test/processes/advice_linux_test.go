@@ -139,9 +139,7 @@ func (o etcdOutage) command(pr *rig.Process, args ...string) {
 
 func (o etcdOutage) remove(path string) {
 	o.T.Helper()
-	if err := os.Remove(path); err != nil {
-		o.T.Fatal(err)
-	}
+	must(o.T, os.Remove(path))
 }
 
 // loseAll ends both nodes of a working pair, and deletes its keys.

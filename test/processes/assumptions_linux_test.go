@@ -154,9 +154,7 @@ func (s *oddSite) install() (report doctor.Report) {
 		return doctor.Report{OK: true}
 	}
 	s.run(0, "", append(args, "--force"))
-	if err := json.Unmarshal(s.run(1, "", []string{"doctor", "--node", "a/node.json", "--json"}), &report); err != nil {
-		s.T.Fatal(err)
-	}
+	must(s.T, json.Unmarshal(s.run(1, "", []string{"doctor", "--node", "a/node.json", "--json"}), &report))
 	return report
 }
 

@@ -277,9 +277,7 @@ func (a *aviary) lookEverywhere(t *testing.T) {
 
 // unpackBundle looks into each file of a support bundle. The node logs to standard error, which stands in for a service's log.
 func (a *aviary) unpackBundle(t *testing.T) {
-	if err := os.MkdirAll(a.file("data/logs"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.MkdirAll(a.file("data/logs"), 0o700))
 	a.WriteFile(a.file("data/logs/scomconnector.log"), string(a.ReadFile(a.file("log"))))
 	said := a.run("doctor", "--node", a.file("node.json"), "--force", "--bundle", a.Path("bundle.zip"))
 	z, err := zip.OpenReader(a.Path("bundle.zip"))

@@ -134,9 +134,7 @@ var firstURL = regexp.MustCompile(`(https?://\S+)\s`)
 func (s *show) interrupt() {
 	s.t.Helper()
 	start := time.Now()
-	if err := s.cmd.Process.Signal(syscall.SIGINT); err != nil {
-		s.t.Fatal(err)
-	}
+	must(s.t, s.cmd.Process.Signal(syscall.SIGINT))
 	s.ended(30 * time.Second)
 	s.t.Logf("ended %v after SIGINT", time.Since(start).Round(time.Millisecond))
 }
@@ -316,9 +314,7 @@ func TestADemoThatNobodyReadsEndsWithoutATrace_Slow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, cmd.Start())
 	if line, err := bufio.NewReader(out).ReadString('\n'); err != nil || !strings.Contains(line, tmp) {
 		t.Errorf("%v: %s", err, line)
 	}

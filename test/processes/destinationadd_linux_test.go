@@ -26,9 +26,7 @@ func addAtTerminal(t *testing.T, nodeFile, args string, dialogue ...string) stri
 	keyboard, tty := newTerminal(t)
 	cmd := exec.CommandContext(t.Context(), bin, append(strings.Fields("destination add "+args), "--node", nodeFile)...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = tty, tty, tty
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, cmd.Start())
 	tty.Close()
 	defer time.AfterFunc(time.Minute, func() { cmd.Process.Kill() }).Stop() // it waits at an unexpected question
 	screen, answered := "", 0

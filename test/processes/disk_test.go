@@ -76,17 +76,13 @@ func TestDamagedMemberRejoinsFromTheOthers_Slow(t *testing.T) {
 	second := p.Procs[1]
 	second.Kill()
 	data := filepath.Join(second.Dir, "data")
-	if err := os.Truncate(filepath.Join(data, "raft", "raft.db"), 5000); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Truncate(filepath.Join(data, "raft", "raft.db"), 5000))
 	second.Start()
 	code, log := awaitExit(second, 20*time.Second)
 	if code != 1 || !strings.Contains(log, data) || !strings.Contains(log, "move") {
 		t.Errorf("exit code %d, and the end of the log is\n%s\nwant 1 and the folder to move away", code, lastLines(log, 5))
 	}
-	if err := os.Rename(data, data+".damaged"); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Rename(data, data+".damaged"))
 	second.Start()
 	rig.AwaitVoters(t, p.Procs[0], 3)
 	rig.Await(t, "the Secondary knows everything again", 20*time.Second, func() bool {
@@ -103,9 +99,7 @@ func TestFullDisk_Slow(t *testing.T) {
 	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: `"LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5, "MinPollCycleTime": 0.5,`})
 	node := p.Procs[0]
 	data := filepath.Join(node.Dir, "data")
-	if err := os.Mkdir(data, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Mkdir(data, 0o700))
 	out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size=2m", "tmpfs", data).CombinedOutput()
 	rig.Require(t, err == nil, "permission to mount a tmpfs: "+strings.TrimSpace(string(out)))
 	t.Cleanup(func() {
@@ -141,9 +135,7 @@ func TestFullDisk_Slow(t *testing.T) {
 	if code != 1 || !strings.Contains(log, "disk") && !strings.Contains(log, "space") {
 		t.Errorf("start on a full disk: exit code %d, and the end of the log is\n%s\nwant 1 and the reason", code, lastLines(log, 5))
 	}
-	if err := os.Remove(ballast); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Remove(ballast))
 	node.Start()
 	p.AwaitAllDelivered(60 * time.Second)
 	rig.Await(t, "the alarm is cleared", time.Minute, func() bool { return slices.Equal(alarms(), []int{5, 0}) })

@@ -155,9 +155,7 @@ func TestJoinFilesFromBeforeTheFirstDestinationStayValid_Slow(t *testing.T) {
 	}
 	rig.AwaitVoters(t, primary, 3)
 	s.run(0, "", []string{"check", "--node", "secondary/node.json"})
-	if err := primary.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, primary.Stop())
 	awaitIncident(t, pager.PagerDuty, s.Group.Raise(rig.NewAlert("delivered by the Secondary")), "triggered")
 }
 

@@ -132,9 +132,7 @@ func checkFrozenCatchAll(t *testing.T, node *settings.Node) {
 
 // freezeFiles keeps what a running single node writes for a backup, and for a second member.
 func freezeFiles(t *testing.T, dir string) {
-	if err := os.Mkdir(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Mkdir(dir, 0o755))
 	pager := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer pager.Close()
 	p := rig.NewTestbed(t, rig.TestbedOptions{
@@ -158,9 +156,7 @@ func freezeFiles(t *testing.T, dir string) {
 	p.RunCommand("backup", backup, "--node", node, "--passphrase-file", p.Path("passphrase"))
 	said := p.RunCommand("members", "add", "127.0.0.2", "--role", "secondary", "--json", "--node", node, "--out", t.TempDir())
 	var added members.Result
-	if err := json.Unmarshal([]byte(said), &added); err != nil {
-		t.Fatal(err)
-	}
+	must(t, json.Unmarshal([]byte(said), &added))
 	for _, f := range append(added.Files, install.ExportedFile{Path: backup, Passphrase: passphrase}) {
 		keep(f.Path)
 		p.WriteFile(filepath.Join(dir, filepath.Base(f.Path)+".passphrase"), f.Passphrase)

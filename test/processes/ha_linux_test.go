@@ -31,9 +31,7 @@ func thaw(pr *rig.Process) {
 
 func sendSignal(pr *rig.Process, s syscall.Signal) {
 	pr.Testbed.T.Helper()
-	if err := pr.Cmd.Process.Signal(s); err != nil {
-		pr.Testbed.T.Fatal(err)
-	}
+	must(pr.Testbed.T, pr.Cmd.Process.Signal(s))
 }
 
 func checkGap(p *rig.Testbed, since time.Time, limit time.Duration) {

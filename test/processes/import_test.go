@@ -27,9 +27,7 @@ func secure(t *testing.T, dir, name string) (net.Listener, string) {
 		t.Fatal(err)
 	}
 	path := filepath.Join(dir, name)
-	if err := os.WriteFile(path, cert.CertPEM, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(path, cert.CertPEM, 0o600))
 	return tls.NewListener(rig.Listen(t), &tls.Config{Certificates: []tls.Certificate{cert.TLS}}), path
 }
 

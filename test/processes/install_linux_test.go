@@ -189,9 +189,7 @@ func TestThreeNodesAreInstalledAfterTwoFailures(t *testing.T) {
 	primary, standby := s.start("a", 0), s.start("b", 1)
 	s.start("w", 2)
 	rig.AwaitVoters(t, primary, 3)
-	if err := primary.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, primary.Stop())
 	id := s.Group.Raise(rig.NewAlert("delivered by the Secondary"))
 	s.AwaitAllDelivered(time.Minute)
 	s.closeAsTheMoobot(files[install.KindMoobot].Path, standby, id)
@@ -217,9 +215,7 @@ func TestAPairIsInstalledOnAnEtcdAndGetsANewPassword_Slow(t *testing.T) {
 	rig.Await(t, "both are in one cluster", time.Minute, func() bool { now, err := standby.Status(); return err == nil && now.Leader == "primary" })
 	s.Group.SetPassword(scomtest.DefaultAccount.User, "the next one")
 	s.run(0, "the next one", []string{"secret", "set", "ScomServers[0].Password", "--yes", "--node", "b/node.json"}, "Version 2 is in use")
-	if err := primary.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, primary.Stop())
 	s.Group.Raise(rig.NewAlert("delivered by the Secondary"))
 	s.AwaitAllDelivered(time.Minute)
 }
@@ -288,9 +284,7 @@ func TestJoinFollowsNoLinkOutOfTheFolder(t *testing.T) {
 	s.WriteFile(s.Path("private"), private)
 	for link, code := range map[string]int{"operator-token": 1, "operator-token" + datadir.UnfinishedSuffix: 0} {
 		dir := "with-" + link
-		if err := errors.Join(os.Mkdir(s.Path(dir), 0o700), os.Symlink(s.Path("private"), s.Path(dir, link))); err != nil {
-			t.Fatal(err)
-		}
+		must(t, errors.Join(os.Mkdir(s.Path(dir), 0o700), os.Symlink(s.Path("private"), s.Path(dir, link))))
 		s.run(code, file.Passphrase, []string{"join", file.Path, "--dir", dir, "--force"})
 		if _, err := os.Lstat(s.Path(dir, link+".old")); err == nil || string(s.ReadFile(s.Path("private"))) != private {
 			t.Errorf("the target of %s was copied or overwritten", link)
@@ -321,12 +315,8 @@ func TestASingleNodeIsRebuiltWithTheSettingsInUse(t *testing.T) {
 		`"ScomServers": [`, fmt.Sprintf(`"AuthTokenRequired": true, "AuthTokenCode": %q, "ScomServers": [`, "file:"+s.Path("elsewhere", "token")))
 	s.run(0, "", []string{"config", "apply", "new.json", "--yes", "--node", "a/node.json"})
 	var running struct{ Passphrase string }
-	if err := json.Unmarshal(s.run(0, "", []string{"backup", "running", "--json", "--node", "a/node.json"}), &running); err != nil {
-		t.Fatal(err)
-	}
-	if err := node.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, json.Unmarshal(s.run(0, "", []string{"backup", "running", "--json", "--node", "a/node.json"}), &running))
+	must(t, node.Stop())
 	const chosen = "Correct horse, größer"
 	s.run(0, chosen, []string{"backup", "stopped", "--node", "a/node.json", "--passphrase-file", "-"})
 	held := s.open(install.ExportedFile{Path: s.Path("running"), Passphrase: running.Passphrase})
@@ -335,9 +325,7 @@ func TestASingleNodeIsRebuiltWithTheSettingsInUse(t *testing.T) {
 	}
 	s.run(1, running.Passphrase, []string{"join", "running", "--dir", "a"}, "already has a node")
 
-	if err := errors.Join(os.RemoveAll(s.Path("a")), os.RemoveAll(s.Path("elsewhere")), os.Remove(s.scomCA)); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errors.Join(os.RemoveAll(s.Path("a")), os.RemoveAll(s.Path("elsewhere")), os.Remove(s.scomCA)))
 	s.run(0, chosen, []string{"join", "stopped", "--dir", "fresh"}, "Restored "+s.scomCA)
 	s.start("fresh", 0)
 	s.Receiver = second
@@ -379,9 +367,7 @@ func TestTheInstallationAsksOnATerminalAndHidesThePassword_Slow(t *testing.T) {
 	go io.Copy(&screen, keyboard)
 	cmd := s.command("init", "--install", "--dir", "a", "--port", s.port, "--force")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = tty, tty, tty
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, cmd.Start())
 	defer func() {
 		if t.Failed() {
 			t.Log(screen.String())
@@ -399,9 +385,7 @@ func TestTheInstallationAsksOnATerminalAndHidesThePassword_Slow(t *testing.T) {
 		return err == nil && state.Lflag&unix.ECHO == 0
 	})
 	fmt.Fprintln(keyboard, "simulated")
-	if err := cmd.Wait(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, cmd.Wait())
 	rig.Await(t, "it prints the page's address", time.Minute, func() bool { return strings.Contains(screen.String(), "https://"+s.host(0)+":"+s.port+"/") })
 	for _, advice := range []string{"keytool", "ca_file", "credentials_file"} {
 		if !strings.Contains(screen.String(), advice) {

@@ -60,9 +60,7 @@ func (d *desk) hangUp(logged string) {
 	d.t.Helper()
 	count := func() int { return bytes.Count(d.Testbed.ReadFile(filepath.Join(d.Dir, "log")), []byte(logged)) }
 	before := count()
-	if err := d.Cmd.Process.Signal(syscall.SIGHUP); err != nil {
-		d.t.Fatal(err)
-	}
+	must(d.t, d.Cmd.Process.Signal(syscall.SIGHUP))
 	rig.Await(d.t, "the log says "+logged, time.Minute, func() bool { return count() > before })
 }
 
@@ -90,9 +88,7 @@ func (d *desk) awaitVersion(version uint64) {
 
 func (d *desk) restart() {
 	d.t.Helper()
-	if err := d.Stop(); err != nil {
-		d.t.Fatal(err)
-	}
+	must(d.t, d.Stop())
 	d.Start()
 }
 
@@ -122,9 +118,7 @@ func TestAnEditedFileIsAppliedByARestartOrAReload(t *testing.T) {
 	d.hangUp("reload ") // perhaps before it has settings
 	d.awaitVersion(1)
 	d.types("config reload", 0, "equals version 1")
-	if err := d.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, d.Stop())
 
 	p.WriteFile(d.file, good) // while the node is stopped
 	d.types("check", 0, "tested: "+d.file+", which is NOT in use", "config reload")
@@ -222,9 +216,7 @@ func TestAnOlderFileIsHarmless_Slow(t *testing.T) {
 	first, second, witness := deskAt(t, p.Procs[0]), deskAt(t, p.Procs[1]), deskAt(t, p.Procs[2])
 	second.awaitVersion(1)
 	witness.hangUp("reload done")
-	if err := os.Chmod(first.file, 0o640); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Chmod(first.file, 0o640))
 	first.withEditor("sed -i -e s/file:password/plain:simulated/ -e s/class-one/class-two/").types("config edit --yes", 0, "Version 2 is in use")
 	first.delivers("class-two")
 	if info, err := os.Stat(first.file); err != nil || info.Mode().Perm() != 0o640 || !bytes.Contains(p.ReadFile(first.file), []byte("plain:simulated")) {
@@ -235,9 +227,7 @@ func TestAnOlderFileIsHarmless_Slow(t *testing.T) {
 
 	second.awaitVersion(3)
 	second.awaitReport("") // the leader's last report may be from between the edit and the reload
-	if err := os.Remove(filepath.Join(second.Dir, "password")); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Remove(filepath.Join(second.Dir, "password")))
 	second.types("check", 0, "which is an older version", "!edited")
 	second.types("doctor", 0, "the settings in use (version 3)", "!edited")
 	second.Kill()
@@ -254,9 +244,7 @@ func TestAnOlderFileIsHarmless_Slow(t *testing.T) {
 	second.types("check", 1, "a reload would refuse it", "config edit")
 	second.types("doctor", 0, "was edited and is not in use")
 	second.types("config reload", 1, "is not based on version 3", "config edit")
-	if err := os.Chmod(second.file, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Chmod(second.file, 0o644))
 	second.types("config show --out "+second.file, 0, "The edit that was not in use is saved in")
 	if bytes.Contains(p.ReadFile(second.file), []byte("plain:simulated")) {
 		t.Error("a password was written to a file that every account can read")
@@ -319,9 +307,7 @@ func TestASingleNodeReportsTheLossOfItsDataUntilThatIsConfirmed_Slow(t *testing.
 	d.awaitReport("")
 
 	d.Kill()
-	if err := os.RemoveAll(data); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.RemoveAll(data))
 	d.Start()
 	d.awaitReport("its data was missing")
 	d.restart()
@@ -344,9 +330,7 @@ func TestASingleNodeOnEtcdReportsOnlyTheLossOfItsKeys_Slow(t *testing.T) {
 	d := deskAt(t, p.Procs[0])
 	d.awaitReport("")
 	for _, report := range []string{"", "its data was missing"} {
-		if err := errors.Join(d.Stop(), os.RemoveAll(filepath.Join(d.Dir, "data"))); err != nil {
-			t.Fatal(err)
-		}
+		must(t, errors.Join(d.Stop(), os.RemoveAll(filepath.Join(d.Dir, "data"))))
 		if report != "" {
 			etcd.Members[0].Kill()
 			etcd.Members[0].Wipe()
@@ -362,15 +346,11 @@ func TestAChangeWritesNoFileOutsideOfTheNodesFolder_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: classOne})
 	d, outside := deskAt(t, p.Procs[0]), p.Path("outside.json")
-	if err := errors.Join(os.Rename(d.file, outside), os.Symlink(outside, d.file)); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errors.Join(os.Rename(d.file, outside), os.Symlink(outside, d.file)))
 	before := p.ReadFile(outside)
 	p.StartWithFlow()
 	d.withEditor("sed -i s/class-one/class-two/").types("config edit --yes", 0, "Version 2 is in use", "keeps the older version")
-	if err := d.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, d.Stop())
 	bin, err := rig.Program()
 	if err != nil {
 		t.Fatal(err)

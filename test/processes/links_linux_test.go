@@ -129,13 +129,9 @@ func certify(p *rig.Testbed) (issue func(pr *rig.Process, at time.Time)) {
 			p.T.Fatal(err)
 		}
 		dir := p.T.TempDir()
-		if err := pki.Write(dir, cert.Files); err != nil {
-			p.T.Fatal(err)
-		}
+		must(p.T, pki.Write(dir, cert.Files))
 		for _, f := range cert.Files {
-			if err := os.Rename(filepath.Join(dir, f.Name), filepath.Join(pr.Dir, f.Name)); err != nil {
-				p.T.Fatal(err)
-			}
+			must(p.T, os.Rename(filepath.Join(dir, f.Name), filepath.Join(pr.Dir, f.Name)))
 		}
 	}
 	for _, pr := range p.Procs {

@@ -80,9 +80,7 @@ func TestTheGoldenMeaningIsThatOfTheLastRelease_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	got := meaningOf(t, rig.ReleasedProgram(t, rig.LastRelease))
 	if *keepMeaning {
-		if err := os.WriteFile(meaningGolden, []byte(strings.Join(got, "\n")+"\n"), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(meaningGolden, []byte(strings.Join(got, "\n")+"\n"), 0o644))
 	}
 	compareLines(t, got, goldenMeaning(t))
 }
@@ -113,9 +111,7 @@ func meaningOf(t *testing.T, program string) []string {
 	defer server.Close()
 
 	path := filepath.Join(p.Procs[0].Dir, "SCOMConnectorConfig.json")
-	if err := json.Unmarshal(p.ReadFile(path), &cases.Shared); err != nil {
-		t.Fatal(err)
-	}
+	must(t, json.Unmarshal(p.ReadFile(path), &cases.Shared))
 	var lams []map[string]any
 	for _, d := range cases.Destinations {
 		if url := fmt.Sprint(server.URL, "/", d["Name"]); d["Type"] == nil {

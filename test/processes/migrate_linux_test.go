@@ -104,13 +104,9 @@ func migratesToAnEtcdAndBack(t *testing.T, v etcdrig.Version) {
 	}
 	for _, pr := range p.Procs {
 		old := filepath.Join(pr.Dir, "old")
-		if err := os.Mkdir(old, 0o700); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.Mkdir(old, 0o700))
 		for _, name := range []string{"identity.json", "raft"} {
-			if err := os.Rename(filepath.Join(pr.Dir, "data", name), filepath.Join(old, name)); err != nil {
-				t.Fatal(err)
-			}
+			must(t, os.Rename(filepath.Join(pr.Dir, "data", name), filepath.Join(old, name)))
 		}
 	}
 	if code, out = migrate(primary, "raft", "--yes"); code != 0 {
@@ -154,9 +150,7 @@ func migratesAFullStateAfterAKill(t *testing.T, v etcdrig.Version) {
 	fillState(p, pr, requests)
 	pr.Start()
 	rig.Await(t, "it leads", 30*time.Second, pr.IsLeader)
-	if err := pr.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, pr.Stop())
 	args := func(to string) []string {
 		return []string{"migrate", "--yes", "--to", to, "--node", filepath.Join(pr.Dir, "node.json")}
 	}
@@ -174,9 +168,7 @@ func migratesAFullStateAfterAKill(t *testing.T, v etcdrig.Version) {
 	}
 	t.Log(there)
 
-	if err := os.Rename(filepath.Join(pr.Dir, "data"), filepath.Join(pr.Dir, "old")); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Rename(filepath.Join(pr.Dir, "data"), filepath.Join(pr.Dir, "old")))
 	first := killedAt(p, args("raft"), func() bool {
 		_, err := os.Stat(filepath.Join(pr.Dir, "data", "raft", "raft.db"))
 		return err == nil
@@ -211,9 +203,7 @@ func killedAt(p *rig.Testbed, args []string, at func() bool) string {
 		p.T.Fatal(err)
 	}
 	cmd.Stderr = cmd.Stdout
-	if err := cmd.Start(); err != nil {
-		p.T.Fatal(err)
-	}
+	must(p.T, cmd.Start())
 	printed := make(chan string, 1)
 	go func() {
 		var all []string
@@ -298,7 +288,5 @@ func fillState(p *rig.Testbed, pr *rig.Process, requests int) {
 	}
 	m := cluster.Member{NodeID: pr.ID, Role: cluster.Primary, ClusterAddress: "127.0.0.1:8086"}
 	cfg := raftnode.Config{NodeID: pr.ID, Role: m.Role, Members: []cluster.Member{m}, DataDir: filepath.Join(pr.Dir, "data"), Version: "test"}
-	if err := raftnode.Import(cfg, hclog.NewNullLogger(), s, state.Epoch{Number: 2, Node: pr.ID}); err != nil {
-		p.T.Fatal(err)
-	}
+	must(p.T, raftnode.Import(cfg, hclog.NewNullLogger(), s, state.Epoch{Number: 2, Node: pr.ID}))
 }

@@ -46,9 +46,7 @@ func (s *oldSite) install(line string) (settingsFile string) {
 		ScomServers []struct{ Url string }
 		MoogServers []struct{ MoogUrl string }
 	}
-	if err := json.Unmarshal(s.ReadFile(filepath.Join(s.Procs[0].Dir, "SCOMConnectorConfig.json")), &plants); err != nil {
-		s.t.Fatal(err)
-	}
+	must(s.t, json.Unmarshal(s.ReadFile(filepath.Join(s.Procs[0].Dir, "SCOMConnectorConfig.json")), &plants))
 	old := s.Path("SCOMConnectorConfig.json")
 	s.WriteFile(old, fmt.Sprintf(`{"ScomServers": [{"ScomAddressHost": "127.0.0.1", "Url": %q, "Domain": "CONTOSO", "UserId": "svc-moogsoft",
 		"Password": "bm90IGEgcGFzc3dvcmQg/w==", "Priority": 1}], "MoogServers": [{"MoogUrl": %q, "IsSslEnabled": false}],

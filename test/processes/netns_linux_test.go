@@ -110,9 +110,7 @@ func newPlantOn(l *lan, o rig.TestbedOptions) *rig.Testbed {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := pki.Write(pr.Dir, cert.Files); err != nil {
-			t.Fatal(err)
-		}
+		must(t, pki.Write(pr.Dir, cert.Files))
 	}
 	return p
 }
@@ -151,9 +149,7 @@ func dataOn(pr *rig.Process, megabytes int) (data string) {
 	t.Helper()
 	rig.Require(t, os.Getuid() == 0, "root, to mount a small tmpfs")
 	data = filepath.Join(pr.Dir, "data")
-	if err := os.Mkdir(data, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Mkdir(data, 0o700))
 	out, err := exec.Command("mount", "-t", "tmpfs", "-o", fmt.Sprintf("size=%dm", megabytes), "tmpfs", data).CombinedOutput()
 	rig.Require(t, err == nil, "permission to mount a tmpfs: "+strings.TrimSpace(string(out)))
 	t.Cleanup(func() {

@@ -92,9 +92,7 @@ func TestPairPlannedStop(t *testing.T) {
 	p := rig.NewTestbed(t, rig.Pair("operator"))
 	leader, other := p.StartWithFlow(), p.Procs[1]
 	began := time.Now()
-	if err := leader.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, leader.Stop())
 	if !other.IsLeader() {
 		t.Error("the leader has stopped, and the other one does not lead yet")
 	}

@@ -244,9 +244,7 @@ func TestPairMaintenance(t *testing.T) {
 			t.Fatalf("maintenance of %s: %d %s", pr.ID, code, answer)
 		}
 		p.AwaitDeliveriesBy(p.AwaitNewLeader(pr))
-		if err := pr.Stop(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, pr.Stop())
 		p.AwaitDeliveriesBy(other)
 		pr.Start()
 		rig.Await(t, "the Primary leads, and nobody is in maintenance", 30*time.Second, func() bool {

@@ -36,14 +36,10 @@ func TestPairOnlyOneMachineComesBack_Slow(t *testing.T) {
 			later.Kill()
 		},
 		"the one that was shut down first": func(p *rig.Testbed, back, later *rig.Process) {
-			if err := back.Stop(); err != nil {
-				p.T.Fatal(err)
-			}
+			must(p.T, back.Stop())
 			rig.AwaitVoters(p.T, later, 1)
 			p.AwaitDeliveriesBy(later)
-			if err := later.Stop(); err != nil {
-				p.T.Fatal(err)
-			}
+			must(p.T, later.Stop())
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

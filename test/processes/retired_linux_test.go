@@ -184,9 +184,7 @@ func TestAClusterWithoutAPrimaryFormsAndMigrates_Slow(t *testing.T) {
 
 	for _, pr := range p.Procs {
 		pr.Kill()
-		if err := os.RemoveAll(filepath.Join(pr.Dir, "data")); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.RemoveAll(filepath.Join(pr.Dir, "data")))
 	}
 	t.Cleanup(rig.StartFlow(p.Group))
 	start()

@@ -50,9 +50,7 @@ func renewAll(p *rig.Testbed, ca string) {
 	for _, pr := range p.Procs {
 		file := filepath.Join(pr.Dir, "node.json")
 		node, faults := settings.LoadNode(file)
-		if err := faults.Err(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, faults.Err())
 		before := shown(t, node.ClusterAddress)
 		p.RunCommand("cert", "renew", "--ca", ca, "--node-file", file)
 		block, _ := pem.Decode(p.ReadFile(node.ClusterTls.CertFile))
