@@ -64,15 +64,16 @@ const previousReleaseCommitTime = "20270109084739"
 // refusedVersions matches the releases before peer.PreviousRelease. The first ones name only a commit.
 var refusedVersions = regexp.MustCompile(`^(v?0\.[1-7]\.\d+|[0-9a-f]{7,})$`)
 
-// releaseObstacle returns why the members cannot be upgraded one by one, or "" if they can. A
-// single node never runs beside another release.
+// releaseObstacle returns why the members cannot be upgraded one by one, or "" if they can. It also
+// stops a single node, because nothing here checks the upgrade steps of its release.
 func releaseObstacle(members []v1.Member) string {
 	i := slices.IndexFunc(members, func(m v1.Member) bool { return predatesPreviousRelease(m.Version) })
-	if i < 0 || len(members) == 1 {
+	if i < 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s runs %s, and %s refuses such a member: first upgrade every node to %s, "+
-		"or stop all nodes and upgrade them together", members[i].Node, members[i].Version, version, peer.PreviousRelease)
+	return fmt.Sprintf("%s runs %s, which is too old for this procedure: first upgrade every node to %s, "+
+		`or follow "Upgrade from an older release" in docs/operations.md`,
+		members[i].Node, members[i].Version, peer.PreviousRelease)
 }
 
 // predatesPreviousRelease reports whether a version is known to be older than peer.PreviousRelease.

@@ -113,8 +113,8 @@ func TestOnlyThePreviousReleaseIsUpgradedNodeByNode(t *testing.T) {
 			t.Errorf("%q: got %q, want a refusal: %t", version, got, refused)
 		}
 	}
-	if got := releaseObstacle(trio("primary=0.7.0").Members); got != "" {
-		t.Errorf("a single node is refused: %s", got)
+	if releaseObstacle(trio("primary=0.7.0").Members) == "" {
+		t.Error("a single node of 0.7.0 may restart without the steps of its release")
 	}
 }
 
