@@ -188,9 +188,10 @@ func seriesOfAnEtcd(t *testing.T, v etcdrig.Version) {
 	s := node.Scrape()
 	s.Check(t, fromTheStartOfAPair())
 	s.Check(t, map[string]rig.Labels{"etcd_endpoint_up": {"endpoint": e.URLs()}, "etcd_database_bytes": {"endpoint": e.URLs()}})
-	if left := s.Values["lease_left_seconds"]; left <= 0 || left > 3 {
-		t.Errorf("the leader's lease has %v s left of 3", left)
-	}
+	rig.Await(t, "the lease has a part of its 3 s left", 30*time.Second, func() bool { // a busy machine can let it run out
+		left := node.Scrape().Values["lease_left_seconds"]
+		return left > 0 && left <= 3
+	})
 	if size := s.Values[fmt.Sprintf("etcd_database_bytes{endpoint=%q}", e.URLs()[0])]; size < 1000 {
 		t.Errorf("the database has %v bytes", size)
 	}

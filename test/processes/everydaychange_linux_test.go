@@ -39,7 +39,10 @@ func TestNoChangeStopsDeliveryWithoutARefusalOrAWarning_Slow(t *testing.T) {
 		}
 	}
 
+	// The right password comes first. After a second failed logon, which a slow machine leaves time for, it would not be tested.
 	const setPassword = "secret set ScomServers[0].Password --yes"
+	p.Group.SetPassword(user, "the next password")
+	run(setPassword, "the next password", 0, `passed.*Version 2`)
 	for range 3 {
 		run(setPassword, wrong, 1, `nothing was changed.*rejected.*--force`)
 	}
@@ -48,13 +51,11 @@ func TestNoChangeStopsDeliveryWithoutARefusalOrAWarning_Slow(t *testing.T) {
 	}
 	p.Console.DropSessions()
 	p.AwaitDeliveriesBy(leader)
-	run(setPassword+" --force", wrong, 0, `warning: .*rejected.*Version 2`)
+	run(setPassword+" --force", wrong, 0, `warning: .*rejected.*Version 3`)
 	run("config rollback --yes", "", 1, `nothing was changed.*hint: .*--old-secrets`)
-	run("config rollback --yes --old-secrets", "", 0, `Version 3`)
-	run("config rollback 1 --yes", "", 1, `is the same as the settings in use`)
+	run("config rollback --yes --old-secrets", "", 0, `Version 4`)
+	run("config rollback 2 --yes", "", 1, `is the same as the settings in use`)
 	p.AwaitDeliveriesBy(leader)
-	p.Group.SetPassword(user, "the next password")
-	run(setPassword, "the next password", 0, `passed.*Version 4`)
 
 	address := regexp.MustCompile(`http://[\d.:]+`).FindString(pager.Entry)
 	entry := `s|"ConnectorName"|"Destinations": [{"Name": "pd", "Type": "pagerduty", "Url": "` + address + `", "RoutingKey": "` + wrong + `"}], &|`
