@@ -17,6 +17,7 @@ func TestAScriptsMuteReadsNoAlertsAndPrintsTheNodesWarning(t *testing.T) {
 	const mute = `{"id": "1a2b3c4d", "host": "web01", "warning": "secondary has not received it"}`
 	node := http.NewServeMux()
 	node.HandleFunc("/api/v1/mutes/preview", func(http.ResponseWriter, *http.Request) { t.Error("the command requested a preview") })
+	node.HandleFunc("/api/v1/plans/", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") })
 	node.HandleFunc("POST /api/v1/mutes", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, mute) })
 	node.HandleFunc("/api/v1/mutes/1a2b3c4d", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, mute) })
 	server := httptest.NewServer(node)

@@ -23,6 +23,7 @@ var linkSubjects = map[string][]string{
 	"migrate.md":           {"--import", "Cut over", "If the signature differs", "the old address"},
 	"moogsoft.md":          {"# Close alerts from Moogsoft", "# Retry closes", "AlertMgr.js"},
 	"noise.md":             {"CLAUSE"},
+	"operations.md":        {"# Upgrade from an older release"},
 	"scom.md":              {"# Events", "# Several management groups", "SDK gateway", "SystemDefaultTlsVersions", "SchUseStrongCrypto"},
 	"settings.md":          {"# node.json", "# SCOMConnectorConfig.json", "# Completion in an editor", "# Events"},
 }
