@@ -146,7 +146,7 @@ func (s *httpsSite) printed(text string) string {
 	).Replace(strings.TrimSpace(blocks[i]))
 }
 
-func TestHTTPSIsTurnedOnAsTheManualSaysAndNoCloseIsLost(t *testing.T) {
+func TestHTTPSIsTurnedOnAsTheManualSaysAndNoCloseIsLost_Slow(t *testing.T) {
 	t.Parallel()
 	three := func(t *testing.T) *httpsSite {
 		s := newHTTPSSite(t, "--no-https", "--primary", "127.0.0.1", "--secondary", "127.0.0.1", "--witness", "127.0.0.1")
