@@ -154,8 +154,8 @@ func TestBothFormsAuditTheAuthorBesideTheTokenAndShowAWarning(t *testing.T) {
 	}
 }
 
-func TestBothFormsAndTheirResultsSayThatRepeatsAreDropped(t *testing.T) {
-	const want = "its repeats during the mute are dropped"
+func TestBothFormsAndTheirResultsSayThatRepeatsAreHeldBack(t *testing.T) {
+	const want = "the mute holds back its next failure"
 	for _, target := range []string{"/act/mute?host=web01", "/act/new-mute?host=web01"} {
 		h := acted().handler("")
 		if form := text(openAct(h, target).Body.String()); !strings.Contains(form, want) {

@@ -27,7 +27,7 @@ type Type struct {
 	// for example because there are several logon methods.
 	UsualSecret string
 	// Reminds gives the type the key RemindMinutes. It suits a receiver that silently accepts a
-	// second event for an open alert, and a chat, which is reminded only of a rule's new fault.
+	// second event for an open alert, and a chat, where the key is accepted but not used.
 	Reminds bool
 
 	// Open returns the Kind that posts an entry's events. The entry has passed Check, and its

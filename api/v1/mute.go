@@ -92,21 +92,21 @@ const (
 	AtEndMonitors AtEnd = "monitors"
 )
 
+const scheduledNote = "A pager skips the alerts that are Scheduled in SCOM by then."
+
 // Effect returns whole sentences on the alerts that are sent when a mute with this choice ends.
 func (a AtEnd) Effect() string {
 	if a == AtEndMonitors {
 		return "When the mute ends, a pager gets the open alerts of monitors. " +
 			"A rule that failed during the mute pages at its next failure. " +
-			"Other destinations get all open alerts that the mute held back."
+			"Other destinations get all open alerts that the mute held back. " + scheduledNote
 	}
-	return "When the mute ends, the open alerts that it held back are sent, also those of rules whose failure is over."
+	return "When the mute ends, the open alerts that it held back are sent, also those of rules whose failure is over. " +
+		scheduledNote
 }
 
-// RepeatsNote tells the user that the repeats of a SCOM rule's alert are dropped during an
-// operator's mute, with either AtEnd. It does not apply to a weekly window, which with AtEndAll
-// sends such a repeat at its end.
-const RepeatsNote = "If a rule's alert was already sent, its repeats during the mute are dropped. " +
-	"It pages at the rule's next failure after the mute."
+// RepeatsNote tells the user how a mute treats the repeats of a SCOM rule's alert that was sent.
+const RepeatsNote = "If a rule's alert was already sent, the mute holds back its next failure like a new alert."
 
 // Mute suppresses alerts for a period. It is set by an operator, or is a weekly window in the
 // settings.

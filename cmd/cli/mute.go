@@ -21,9 +21,10 @@ func newMuteCommand() *cobra.Command {
 		Use:        "mute",
 		SuggestFor: []string{"silence"},
 		Short:      "keep servers' alerts, or one alert, from being sent for a while",
-		Long: `A muted alert is not sent. When a mute ends, the open alerts that it held back are sent. With --at-end
-monitors, a rule that failed during the mute pages only at its next failure. An alert that was sent before is still
-updated and closed, but a rule's repeats of it are dropped.
+		Long: `A muted alert is not sent. When a mute ends, the open alerts that it held back are sent, but a
+pager skips those that are Scheduled in SCOM. An alert that was sent before is still updated and closed. If its rule
+fails again, that is held back too. With --at-end monitors, a rule that failed during the mute pages only at its next
+failure.
 
 An alert must match each of --host, --alert, --object and --destination that is given. The command shows the open and
 recent alerts that match, and asks for confirmation. With both --yes and --json, it does not read those alerts. It works

@@ -42,7 +42,7 @@ func (d Destination) DropsDuplicates() bool {
 }
 
 // IgnoresRepeatedAlarms reports whether an alarm may be sent again without waking anybody anew. A
-// paging webhook must have shown that it drops duplicates, by a CloseUrl or by reminders.
+// paging webhook must have shown that it drops duplicates, by a CloseUrl or by RemindMinutes.
 func (d Destination) IgnoresRepeatedAlarms() bool {
 	isUnknownReceiver := d.Type == TypeWebhook && !d.HasCloseURL()
 	mayShowEach := d.LifeCycle().PeopleReadEnds() || isUnknownReceiver

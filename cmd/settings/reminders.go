@@ -7,7 +7,7 @@ import (
 	"scomconnector/poller/syncback"
 )
 
-// remindKey is the key that sets the interval of reminders, or turns them off with 0.
+// remindKey is the key that sets the interval of reminders of lasting faults, or turns them off with 0.
 const remindKey = "RemindMinutes"
 
 func (e *DestinationEntry) remindKey() key {

@@ -20,11 +20,10 @@ type SendPolicy struct {
 	// SendSkipped also sends the open alerts that an earlier FirstStart "now" has skipped. It is
 	// set if the entry itself has FirstStart "open".
 	SendSkipped bool
-	// Remind is the value of RemindMinutes.
+	// Remind is the value of RemindMinutes. It is zero for a chat.
 	Remind time.Duration
-	// SyncsAcknowledged is set if some destination's SyncBack has acknowledge. It is set only
-	// together with Remind, so that a change of SyncBack does not restart the pipelines without
-	// reminders.
+	// SyncsAcknowledged is set if some destination's SyncBack has acknowledge. It is set only for
+	// a pager, so that a change of SyncBack does not restart the other pipelines.
 	SyncsAcknowledged bool
 }
 
@@ -61,13 +60,13 @@ func (e *DestinationEntry) checkSending(r *reader, path string) {
 	if e.SummariseAfter > 0 && !e.getsSummaries() {
 		r.warn(path+".SummariseAfter", "is not used, since only pagers and chats get summaries")
 	}
+	if e.setsRemind && e.isChat() && e.Type != TypeWebhook { // a webhook has its own check
+		r.warn(path+"."+remindKey, "is not used, since a chat gets a rule's new faults, and no reminders")
+	}
 }
 
 // getsSummaries reports whether the entry is a pager or a chat. Other receivers need every alert.
-func (e *DestinationEntry) getsSummaries() bool {
-	cycle := e.traits(StreamAlerts).LifeCycle
-	return cycle.IsPager() || cycle.IsChat()
-}
+func (e *DestinationEntry) getsSummaries() bool { return e.isPager() || e.isChat() }
 
 func (e *DestinationEntry) summariseAfter() int {
 	switch {
@@ -103,10 +102,10 @@ func (c *Cluster) SendPolicy(d Destination) SendPolicy {
 		SendSkipped:          e.FirstStart == "open",
 		Remind:               defaults.Remind,
 	}
-	if e.setsRemind {
+	if e.setsRemind && !e.isChat() {
 		policy.Remind = e.RemindMinutes
 	}
-	policy.SyncsAcknowledged = policy.Remind > 0 && c.syncsAcknowledged()
+	policy.SyncsAcknowledged = e.isPager() && c.syncsAcknowledged()
 	if e.setsRepeats {
 		policy.SendRepeatCounts = e.SendRepeatCounts
 	}
@@ -147,3 +146,5 @@ func (c *Cluster) describeFirstStart(d Destination) string {
 }
 
 func (e *DestinationEntry) isPager() bool { return e.traits(StreamAlerts).LifeCycle.IsPager() }
+
+func (e *DestinationEntry) isChat() bool { return e.traits(StreamAlerts).LifeCycle.IsChat() }

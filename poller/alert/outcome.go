@@ -40,7 +40,7 @@ const (
 	// first start, or is resolved.
 	OutcomeNotNew
 	OutcomeNeverOpened  // the alert ended before it was sent to people
-	OutcomeAcknowledged // the alert was Acknowledged before it was sent to a pager
+	OutcomeAcknowledged // the alert was Acknowledged, or Scheduled during a mute, before it was sent to a pager
 	// OutcomeMuted: a mute covers the alert. Change.Detail is the ID of the mute, which ends
 	// Change.Delay after the change.
 	OutcomeMuted
@@ -66,9 +66,6 @@ func (f Outcome) CanRecur() bool {
 type MutePeriod struct {
 	ID  string    // the mute's ID
 	End time.Time // by this node's clock
-	// Weekly is set for a weekly window from the settings. Unlike an operator's mute, such a window
-	// does not imply that somebody knows of the fault.
-	Weekly bool
 	// RulesDroppedUntil is the latest end among the mute periods that discard the failures of rules
 	// (AtEnd "monitors"). RulesDroppedBy is the ID of that period's mute, which may differ from ID.
 	RulesDroppedUntil time.Time

@@ -8,15 +8,15 @@ type RepeatCause uint8
 // end.
 const (
 	NoRepeatCause           RepeatCause = iota
-	RepeatNoReminders                   // the destination has no RemindMinutes
+	RepeatNoReminders                   // the destination does not track repeats
 	RepeatWithinInterval                // the rule keeps failing, and its reminder interval has not ended
-	RepeatTooSoon                       // at a chat or while people work on it, a repeat is sent only after a long pause
+	RepeatTooSoon                       // without RemindMinutes or while people work on it, a repeat is sent only after a long pause
 	RepeatStoppedByState                // the alert's state stops reminders
 	RepeatInMaintenance                 // the monitored object is in maintenance mode
 	RepeatFiltered                      // the Filter excludes the alert
 	RepeatOutsideGroups                 // the alert is outside the destination's SCOM groups
-	RepeatPostponed                     // postponed by a weekly mute window
-	RepeatDroppedByOperator             // dropped by an operator's mute
+	RepeatPostponed                     // postponed by a mute
+	RepeatDroppedByOperator             // dropped by an operator's mute; only in the records of earlier releases
 	RepeatDroppedForPager               // dropped by a mute that discards rules' failures (AtEnd "monitors")
 	RepeatAwaitsSyncBack                // the alert may have ended at the destination, and be about to close in SCOM
 	RepeatWithNewState                  // the same row has acknowledged the alert

@@ -28,7 +28,7 @@ const (
 	// caller must check the alert again, because no poll shows the end of that mode.
 	WatchMaintenance
 	// Skipped: the alert is open and selected, but dates from before the destination's first start,
-	// or was Acknowledged before a pager had it.
+	// or was Acknowledged, or Scheduled during a mute, before a pager had it.
 	Skipped
 	FilteredOld        // the Filter excludes the alert, which last changed before the first start
 	Ignore             // do nothing; Decision.Outcome may give the reason
@@ -77,7 +77,7 @@ func (p *Policy) Decide(a *alert.Alert, known Known, times *Times) (Decision, le
 	}
 
 	var reminder reminderPlan
-	if p.RemindInterval > 0 {
+	if p.TracksRepeats() {
 		reminder = p.planReminder(a, known, times)
 	}
 	if reminder.when.IsSent() {

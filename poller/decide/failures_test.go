@@ -9,8 +9,7 @@ import (
 // This file adds the failures of rules to the exhaustive test.
 
 const (
-	// longPause is longer than the quiet interval of an hourly reminder. All other steps of a history
-	// together are shorter.
+	// longPause is longer than the quiet interval. All other steps of a history together are shorter.
 	longPause = 2 * time.Hour
 	// hourAndATenth is the quiet interval as the manual states it.
 	hourAndATenth = 66 * time.Minute
@@ -91,7 +90,7 @@ func (s *site) checkFailure(w *world, d Decision) {
 	}
 	w.postponed = mustRemind && w.muted
 	isSilenced := s.IsPager() && w.state == alert.StateAcknowledged
-	onlyNewFaults := s.IsChat() || isSilenced
+	onlyNewFaults := s.RemindInterval == 0 || isSilenced
 	switch {
 	case mustRemind && !w.muted && !reminded:
 		w.fault = "a new fault reaches nobody"

@@ -42,7 +42,9 @@ func TestOnlyARepeatIsAFailure(t *testing.T) {
 
 func TestOnlyANewFaultIsAFailureOfAnAcknowledgedAlertOrAtAChat(t *testing.T) {
 	pager := Policy{LifeCycle: receivers["pager"], Changes: ChangesState, RemindInterval: time.Hour}
-	chat := Policy{LifeCycle: receivers["chat"], Changes: ChangesOpenClose, RemindInterval: time.Hour}
+	chat := Policy{LifeCycle: receivers["chat"], Changes: ChangesOpenClose}
+	daily := pager
+	daily.RemindInterval = 24 * time.Hour
 	synced := pager
 	synced.SyncsAcknowledged = true
 	for name, c := range map[string]struct {
@@ -54,6 +56,7 @@ func TestOnlyANewFaultIsAFailureOfAnAcknowledgedAlertOrAtAChat(t *testing.T) {
 	}{
 		"an hourly job that is late": {policy: pager, state: alert.StateAcknowledged, pause: 65 * time.Minute, want: noFailure},
 		"after the quiet interval":   {policy: pager, state: alert.StateAcknowledged, pause: 66 * time.Minute, want: failsAgain},
+		"with daily reminders":       {policy: daily, state: alert.StateAcknowledged, pause: 66 * time.Minute, want: failsAgain},
 		"after a muted new fault":    {policy: pager, state: alert.StateAcknowledged, pause: time.Minute, unreported: true, want: failsAgain},
 		"acknowledged by SyncBack":   {policy: synced, state: alert.StateAcknowledged, pause: 10 * time.Minute, want: failsAgain},
 		"an hourly job at a chat":    {policy: chat, pause: 65 * time.Minute, want: noFailure},
@@ -140,7 +143,10 @@ func TestWhichRowsMayBeReminders(t *testing.T) {
 	syncBack := func(r *row) { r.SyncsAcknowledged = true }
 	allChanges := func(r *row) { r.Changes = ChangesAll }
 	noPager := func(r *row) { r.LifeCycle = LifeCycle{} }
-	chat := func(r *row) { r.LifeCycle = receivers["chat"] }
+	chat := func(r *row) {
+		r.LifeCycle = receivers["chat"]
+		r.RemindInterval = 0
+	}
 	ofRule := func(r *row) { r.alert.IsMonitorAlert = false }
 	type edits []func(*row)
 	for name, c := range map[string]struct {
@@ -175,6 +181,7 @@ func TestWhichRowsMayBeReminders(t *testing.T) {
 			Policy: Policy{
 				LifeCycle: LifeCycle{Audience: Pager},
 				Filter:    FilterFunc(func(a *alert.Alert) bool { return a.Name != "excluded" }), Changes: ChangesState,
+				RemindInterval: time.Hour,
 			},
 			alert: alert.Alert{IsMonitorAlert: true, Severity: alert.Warning, LastModified: raisedAt.Add(time.Hour).Time()},
 			known: Known{Entry: sentAt(raisedAt)},

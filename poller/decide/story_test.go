@@ -13,8 +13,9 @@ import (
 // story is a sequence of rows of one alert. Only the entry that Decide returns passes from one row to
 // the next, so a story also holds if the pipeline restarts between any two rows.
 type story struct {
-	receiver    string // a pager if empty
-	filter      string // none if empty
+	receiver    string  // a pager if empty
+	filter      string  // none if empty
+	changes     Changes // ChangesState if empty
 	noReminders bool
 	monitor     bool
 	unsent      bool               // otherwise the destination was sent the alert when it was raised
@@ -28,6 +29,8 @@ type storyRow struct {
 	repeats     int64
 	state       uint8
 	maintenance bool
+	critical    bool
+	byPerson    bool  // otherwise SCOM has made the last change
 	known       Known // its Entry is ignored
 	want        Decision
 }
@@ -92,17 +95,20 @@ func (s story) policy() *Policy {
 	p := &Policy{
 		LifeCycle: receivers[cmp.Or(s.receiver, "pager")],
 		Filter:    filters[cmp.Or(s.filter, "none")],
-		Changes:   ChangesState,
+		Changes:   cmp.Or(s.changes, ChangesState),
 		Selective: true,
 	}
-	if !s.noReminders {
+	if s.filter == "scheduled" {
+		p.Filter = FilterFunc(func(a *alert.Alert) bool { return a.ResolutionState == alert.StateScheduled })
+	}
+	if !s.noReminders && !p.IsChat() {
 		p.RemindInterval = time.Hour
 	}
 	return p
 }
 
 func (s story) alertOf(row storyRow) *alert.Alert {
-	return &alert.Alert{
+	a := &alert.Alert{
 		ID:              alert.ID{1},
 		IsMonitorAlert:  s.monitor,
 		Severity:        alert.Warning,
@@ -111,5 +117,13 @@ func (s story) alertOf(row storyRow) *alert.Alert {
 		RepeatCount:     row.repeats,
 		TimeAdded:       raised.Time(),
 		LastModified:    raised.Add(time.Duration(row.minute) * time.Minute).Time(),
+		LastModifiedBy:  scomAccount,
 	}
+	if row.critical {
+		a.Severity = alert.Error
+	}
+	if row.byPerson {
+		a.LastModifiedBy = "ann"
+	}
+	return a
 }

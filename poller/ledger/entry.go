@@ -101,7 +101,7 @@ type Baseline struct {
 	// which is BaselineVoid if the alert has no other reason for a baseline.
 	HeldBy alert.SummaryNumber
 	// RepeatedAt is when the rule last failed, which starts its quiet interval (see
-	// decide.Policy.QuietInterval). Zero stands for the time at which the alert was raised.
+	// decide.QuietInterval). Zero stands for the time at which the alert was raised.
 	RepeatedAt alert.Millis
 	// ExpiresAt is when the baseline is forgotten. It is moved on while SCOM returns the alert.
 	ExpiresAt alert.Millis
@@ -114,8 +114,8 @@ type BaselineKind uint8
 const (
 	NoBaseline    BaselineKind = iota
 	BaselineOlder              // the alert was open and selected before the destination's first start
-	// BaselineAcknowledged: the alert was Acknowledged before a pager had it, and no later state
-	// has called for a person.
+	// BaselineAcknowledged: the alert was Acknowledged, or Scheduled during a mute, before a pager had
+	// it. No later state has called for a person.
 	BaselineAcknowledged
 	// BaselineVoid: the alert counts as new. Unlike NoBaseline, this prevents the alert from being
 	// classified as BaselineOlder again.

@@ -64,9 +64,9 @@
 // The delivered map has a size limit. The cursor stays before the oldest alert that does not fit,
 // and the last entries are reserved for new errors (reader_capacity.go).
 //
-// Unless RemindMinutes is 0, an alert is sent again while its fault lasts, and when the fault
-// returns (reader_reminders.go). A destination that forgets open alerts gets them again every
-// minute, from memory (sender_firing.go).
+// Unless RemindMinutes is 0, an alert is sent again while its fault lasts. Pagers and chats
+// always get a rule's fault that returns (reader_reminders.go). A destination that forgets open
+// alerts gets them again every minute, from memory (sender_firing.go).
 //
 // The package writeback handles the opposite direction, from Moogsoft to SCOM.
 package pipeline

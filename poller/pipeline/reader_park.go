@@ -50,7 +50,7 @@ func (r *reader) parkUnencodable(ctx context.Context, row *row, cause error) err
 	if row.watch.sent != nil {
 		row.watch.sent.checksum = 0
 	}
-	if r.pipeline.policy.RemindInterval > 0 {
+	if r.pipeline.policy.TracksRepeats() {
 		r.updateReminder(row)
 	}
 	r.recordUnsent(row.Alert, alert.OutcomeParked, cause.Error())

@@ -140,7 +140,7 @@ func (r *reader) updateWatch(row *row) {
 		r.repeats.remember(row)
 		r.overflow.remember(row)
 	}
-	if r.pipeline.policy.RemindInterval > 0 {
+	if r.pipeline.policy.TracksRepeats() {
 		r.updateReminder(row)
 	}
 }

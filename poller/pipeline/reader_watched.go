@@ -39,7 +39,7 @@ type withheld struct {
 	muteID       unique.Handle[string] // the mute that the alert or its reminder waits for
 	filtered     bool                  // the Filter has excluded it, and has not passed it since
 	older        bool                  // it predates a first start with FirstStart "now"
-	acknowledged bool                  // it was Acknowledged before a pager had it
+	acknowledged bool                  // it was Acknowledged or Scheduled before a pager had it
 	closeHidden  bool                  // see decide.Decision.HidesClose
 }
 

@@ -73,6 +73,7 @@ func (r *rig) begin() {
 		Source: r.scom, Sink: sink, Ledger: r.state.ledger(), Encoder: enc, Rand: seeded.Float64(1), IsEcho: r.echo, Alarms: r.alarms, SendRequests: r.orders,
 		Pace: r.pace, Log: hclog.New(&hclog.LoggerOptions{Output: &r.log}), Shared: r.shared, Sharing: r.sharing,
 		InFlightLimit: r.inFlightLimit, CountFitting: r.countFitting, Mutes: r.mutes.get,
+		MayCloseBack: func(alert.ID) bool { return false },
 	}
 	if r.lookups != nil {
 		deps.WorkflowNeeds, deps.Workflows, deps.StrictFilter = alert.WorkflowNeeds{Filter: alert.NeedRule},

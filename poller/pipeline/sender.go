@@ -104,7 +104,7 @@ func newSender(p *Pipeline, scomClock *clock, versions *inFlight, workQueue *que
 		DestinationLabel:  p.cfg.DestinationLabel,
 		OutageAfter:       p.cfg.OutageAlertAfter,
 		HeartbeatInterval: p.cfg.HeartbeatInterval,
-		RemindInterval:    p.policy.AlarmRemindInterval(),
+		RemindInterval:    p.policy.RemindInterval,
 		NoOutageReports:   p.policy.NoTestEvents,
 		NoSharedAlarms:    p.cfg.NoSharedAlarms,
 	})

@@ -106,7 +106,7 @@ type Status struct {
 	// the pipeline's first reconcile on.
 	Skipped int
 	// Acknowledged counts the open alerts that were not sent to a pager because they are
-	// Acknowledged in SCOM. It is known from the pipeline's first reconcile on.
+	// Acknowledged or Scheduled in SCOM. It is known from the pipeline's first reconcile on.
 	Acknowledged int
 	// Summaries stand for the alerts that are held back.
 	Summaries []SummaryStatus

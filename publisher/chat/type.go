@@ -3,7 +3,6 @@ package chat
 import (
 	"net/url"
 	"strings"
-	"time"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
@@ -29,7 +28,6 @@ func (s Service) Type() publisher.Type {
 			Shape:                Shape,
 			FirstStart:           "now",
 			MaxRequestsPerMinute: s.MaxRequestsPerMinute,
-			Remind:               time.Hour,
 		},
 		DefaultURL:  s.DefaultURL,
 		Keys:        []publisher.Key{publisher.URLSecret.Labelled(s.AddressLabel)},

@@ -103,7 +103,7 @@ func (c *hourCounter) countOutcome(e *record.Entry, destination string) {
 	case alert.OutcomeNeverOpened, alert.OutcomeNotNew:
 		c.countUnsent("already ended, or older than the destination")
 	case alert.OutcomeAcknowledged:
-		c.countUnsent("Acknowledged before they paged")
+		c.countUnsent("Acknowledged or Scheduled before they paged")
 	case alert.OutcomeParked:
 		c.hour.Parked++
 	default:

@@ -76,7 +76,7 @@ func (t *Tracer) traceInputs(ctx context.Context) explain.Inputs {
 			Behind:            live.Flow.Waiting > 0 && live.Flow.MoreWaiting,
 
 			RemindInterval:             policy.RemindInterval,
-			QuietInterval:              policy.QuietInterval(),
+			TracksRepeats:              policy.TracksRepeats(),
 			AcknowledgedStopsReminders: policy.IsAcknowledgedByPerson(&alert.Alert{ResolutionState: alert.StateAcknowledged}),
 		})
 	}

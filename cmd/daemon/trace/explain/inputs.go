@@ -71,7 +71,7 @@ type Destination struct {
 	removed          bool // it has entries, but is no longer in the settings
 
 	RemindInterval             time.Duration // the setting RemindMinutes
-	QuietInterval              time.Duration // the pause after which a rule's repeat is a new fault
+	TracksRepeats              bool          // a rule's new fault is sent
 	AcknowledgedStopsReminders bool
 }
 

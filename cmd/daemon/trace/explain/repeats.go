@@ -9,14 +9,11 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/human"
 )
 
 // This file explains why people were not sent a rule's repeat, or a monitor's reminder.
-
-// shortPauseText describes the quiet interval by its setting, because the value may have changed
-// since the entry was written.
-const shortPauseText = "the pause before it was shorter than `RemindMinutes` plus a tenth"
 
 // unsentRepeat returns the newest entry that explains why the alert's last repeat was not sent. It
 // returns nil if there is none, or if the destination has accepted an event with that repeat.
@@ -70,10 +67,10 @@ func (s *alertTrace) repeatCause(e *record.Entry) string {
 	case alert.RepeatWithinInterval:
 		return "the rule kept failing, and its next reminder was not due"
 	case alert.RepeatTooSoon:
-		if s.dest.IsPager {
-			return "the alert's state was " + stateName(e.State) + ", and " + shortPauseText
+		if s.stateStopsReminders(e.State) {
+			return "the alert's state was " + stateName(e.State) + ", and the pause before it was too short"
 		}
-		return shortPauseText
+		return "the pause before it was too short"
 	case alert.RepeatStoppedByState:
 		return "the state " + stateName(e.State) + " stops reminders"
 	case alert.RepeatInMaintenance:
@@ -101,16 +98,17 @@ func (s *alertTrace) repeatCause(e *record.Entry) string {
 func (s *alertTrace) predictRepeat(e *record.Entry) (prediction, remedy string) {
 	switch e.RepeatCause {
 	case alert.RepeatNoReminders:
-		if s.dest.RemindInterval > 0 {
-			return "It has reminders now.", ""
+		if s.dest.TracksRepeats {
+			return s.describeNewFaultRule(), ""
 		}
 		return "", "to send a rule's later failures, set the destination's `RemindMinutes`"
 	case alert.RepeatWithinInterval:
 		return "Such a rule is sent once in each interval of `RemindMinutes`.", "for more reminders, lower `RemindMinutes`"
 	case alert.RepeatTooSoon:
-		remedy = "to hear of failures after a shorter pause, lower `RemindMinutes`"
-		if s.dest.IsPager {
+		if s.stateStopsReminders(e.State) {
 			remedy = "to page while it keeps failing, set the alert to New in SCOM"
+		} else if s.dest.IsPager && s.dest.RemindInterval == 0 {
+			remedy = "to page while it keeps failing, set the destination's `RemindMinutes`"
 		}
 		return s.describeNewFaultRule(), remedy
 	case alert.RepeatStoppedByState:
@@ -146,12 +144,19 @@ func (s *alertTrace) predictMutedRepeat(e *record.Entry) (prediction, remedy str
 }
 
 // describeNewFaultRule states after which pause a rule's failure is sent again. It returns "" for a
-// destination without reminders.
+// destination that is not sent new faults.
 func (s *alertTrace) describeNewFaultRule() string {
-	if s.dest.RemindInterval == 0 {
+	if !s.dest.TracksRepeats {
 		return ""
 	}
-	return "A rule that fails again after a pause of " + human.Duration(s.dest.QuietInterval) + " is sent as a new fault."
+	return "A rule that fails again after a pause of " + human.Duration(decide.QuietInterval) + " is sent as a new fault."
+}
+
+// stateStopsReminders reports whether the destination is a pager that would get reminders of a
+// lasting fault, but for this state.
+func (s *alertTrace) stateStopsReminders(state uint8) bool {
+	isInProgress := state == alert.StateAcknowledged || statesWithoutReminders[state] != ""
+	return s.dest.IsPager && s.dest.RemindInterval > 0 && isInProgress
 }
 
 // stateName names the states of SCOM that stop reminders, and gives the number of any other.

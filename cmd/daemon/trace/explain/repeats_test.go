@@ -10,10 +10,10 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// whyAtChat returns the explanation of the entries at a chat with hourly reminders.
+// whyAtChat returns the explanation of the entries at a chat.
 func whyAtChat(t *testing.T, entries ...record.Entry) string {
 	known := oneLAM()
-	known.Destinations = []Destination{{Pipeline: "alerts/default", InterruptsPeople: true, RemindInterval: time.Hour, QuietInterval: 66 * time.Minute}}
+	known.Destinations = []Destination{{Pipeline: "alerts/default", InterruptsPeople: true, TracksRepeats: true}}
 	return answerFor(t, known, v1.TraceQuery{Text: "sql07"}, recordOf(t, entries...)).Alerts[0].Why
 }
 

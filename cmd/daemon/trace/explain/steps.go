@@ -114,6 +114,9 @@ func (s *alertTrace) describeStep(e *record.Entry) string {
 	case alert.OutcomeNotNew:
 		return "skipped: it is resolved, or from before the destination's first start"
 	case alert.OutcomeAcknowledged:
+		if e.State != alert.StateAcknowledged {
+			return "skipped: it was Acknowledged or Scheduled before it paged"
+		}
 		return "skipped: it was Acknowledged before it paged"
 	case alert.OutcomeOverCapacity:
 		return "postponed: the limit of open alerts was reached"

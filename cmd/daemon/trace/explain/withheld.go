@@ -6,6 +6,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/lists"
 )
@@ -64,7 +65,11 @@ func (s *alertTrace) explainWithheld(line *v1.TracedAlert) {
 		line.Word = "Close not sent"
 		line.Why = "It is closed in SCOM. This destination gets no closes, because its `CloseUrl` is `none`."
 	case alert.OutcomeAcknowledged:
-		s.explainAcknowledged(line)
+		if e.State == alert.StateScheduled {
+			s.explainScheduled(line)
+		} else {
+			s.explainAcknowledged(line)
+		}
 	case alert.OutcomeNotNew:
 		line.Why = "It was raised before this destination's first start. " + s.describeOlderAlertRule()
 		if e.State == alert.StateResolved {
@@ -90,24 +95,35 @@ func (s *alertTrace) explainAcknowledged(line *v1.TracedAlert) {
 	s.reason = "it was Acknowledged in SCOM"
 	s.excluded = true
 	line.Why = "An Acknowledged alert pages only when it becomes more severe or returns to New."
-	remedy := "to page for such alerts, set the destination's `Changes` to `open-close`"
-
-	switch {
-	case e.IsMonitorAlert:
-	case s.dest.RemindInterval == 0:
-		remedy += ". To page only when the rule fails again after a pause, set its `RemindMinutes`"
-	case e.RepeatCause == alert.RepeatStoppedByState:
-		line.Why = joinSentences(line.Why, describeStoppingState(e))
-	default:
+	if !e.IsMonitorAlert {
 		line.Why = "An Acknowledged alert pages when it becomes more severe, returns to New, or its rule fails again after a pause of " +
-			human.Duration(s.dest.QuietInterval) + "."
+			human.Duration(decide.QuietInterval) + "."
+	}
+	if e.State != alert.StateAcknowledged {
+		s.reason = "it was Acknowledged or Scheduled in SCOM"
+		line.Why = joinSentences("It was Acknowledged earlier, or Scheduled during a mute, which counts the same here.", line.Why)
 	}
 	if e.RepeatCause == alert.RepeatDroppedForPager {
 		dropped := fmt.Sprintf("Until %s, %s keeps the failures of rules from this pager.",
 			s.formatTime(s.muteEnd(e)), muteName(e))
 		line.Why = joinSentences(line.Why, dropped, s.describeMute(e))
 	}
-	line.Do = remedy + ". To send this one now: " + code(s.sendCommand(line))
+	line.Do = "to page for such alerts, set the destination's `Changes` to `open-close`. To send this one now: " +
+		code(s.sendCommand(line))
+}
+
+// explainScheduled explains an alert that has not paged, and is Scheduled. It was set to that state
+// during a mute, or after an acknowledgement.
+func (s *alertTrace) explainScheduled(line *v1.TracedAlert) {
+	line.Word = "Scheduled"
+	s.reason = "it was Scheduled in SCOM"
+	s.excluded = true
+	line.Why = "It was Scheduled in SCOM before it paged, and the end of a mute skips such an alert. " +
+		"It pages when it becomes more severe or returns to New."
+	if !s.lastDecision.IsMonitorAlert {
+		line.Why = joinSentences(line.Why, describeStoppingState(s.lastDecision))
+	}
+	line.Do = "to send it now: " + code(s.sendCommand(line))
 }
 
 // describeStoppingState describes an entry with RepeatStoppedByState whose alert has not paged.
