@@ -36,7 +36,7 @@ func TestAChatAcceptsRemindMinutesWithAWarning(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	entry.Set("UrlSecret", `"plain:services/T1/B2/secret"`)
+	entry.Set("UrlSecret", "plain:services/T1/B2/secret")
 	entry.Set(remindKey, "5")
 	c, faults := entry.Parse("")
 	if len(faults) > 0 {
