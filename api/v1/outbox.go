@@ -13,9 +13,10 @@ type CloseAnswer struct {
 	//   - "already_closed" or "already_done": no change was needed, or the alert to close is not in
 	//     SCOM
 	//   - "refused": SCOM rejected the request, which is kept as a ParkedRequest
+	//   - "skipped": the alert stays open, because its rule failed again while the request waited
 	Status string `json:"status,omitempty"`
-	// Reason says why the request was rejected if Status is "refused". With "already_closed", it is
-	// set if SCOM has no such alert.
+	// Reason says why the request was "refused" or "skipped". With "already_closed", it is set if
+	// SCOM has no such alert.
 	Reason string `json:"reason,omitempty"`
 	// Request is the request's ID, as the outbox command lists it.
 	Request string `json:"request,omitempty"`
@@ -32,9 +33,7 @@ type CloseAnswer struct {
 
 // CloseVerdict is SCOM's result for a close request.
 type CloseVerdict struct {
-	// Status is "closed", "already_closed" or "refused", even if the request was for a change other
-	// than a close.
-	Status string    `json:"status"`
+	Status string    `json:"status"`           // as in CloseAnswer
 	Reason string    `json:"reason,omitempty"` // as in CloseAnswer
 	At     time.Time `json:"at"`
 }
@@ -61,9 +60,9 @@ type SettledEntry struct {
 	State  int               `json:"state"` // requested resolution state; -1 left it unchanged
 	Fields map[string]string `json:"fields,omitempty"`
 	From   string            `json:"from"`
-	// Status is "closed", "already_closed", "refused" or "skipped". Only a request that the
-	// connector made itself, for the setting SyncBack, can be skipped. For a change other than a
-	// close, "done" and "already_done" replace the first two values.
+	// Status is "closed", "already_closed", "refused" or "skipped". Reason says why a request
+	// was skipped. For a change other than a close, "done" and "already_done" replace the first two
+	// values.
 	Status string    `json:"status"`
 	Reason string    `json:"reason,omitempty"`
 	Asked  time.Time `json:"asked"` // when the request was accepted

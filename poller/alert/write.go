@@ -39,15 +39,16 @@ const (
 	RejectionTransient
 )
 
-// The reasons why an alert was not closed in SCOM after people had resolved it at a destination
-// (the setting SyncBack). The reasons are stored as text, also by earlier releases, so these
-// strings must never change.
+// The reasons why an alert was not closed in SCOM after people had resolved it at a destination.
+// The reasons are stored as text, also by earlier releases, so these strings must never change.
 const (
 	// SkippedUnhealthy is part of the reason if an unhealthy monitor has prevented the close,
 	// whatever SCOM's language.
 	SkippedUnhealthy = "still unhealthy"
 	// SkippedOld is the complete reason if the alert was resolved too long ago.
 	SkippedOld = "it was resolved more than 24 hours ago, and may have changed or repeated in SCOM since"
+	// SkippedFailedAgain is the complete reason if the close would have ended a later failure.
+	SkippedFailedAgain = "its rule failed again while the request waited, so the alert stays open"
 )
 
 // ErrUnsupported is returned for a call that this version of SCOM's web console does not have.

@@ -70,7 +70,7 @@ func (w *Writer) handleAbsentAlert(q Request, rejection alert.WriteRejection, sn
 	case snap.hidesAlerts():
 		return []RequestResult{rejectedResult(q,
 			"for a day SCOM has shown neither this alert nor most others that were asked for: check what the connector's account may see, then retry this")}
-	case q.State >= alert.StateResolved && !q.KeepState:
+	case q.endsAlert():
 		// There is nothing to close. An alert that SCOM has deleted after its close looks the same
 		// as an ID that never existed.
 		w.log.Info("a close request for an alert that SCOM does not know",

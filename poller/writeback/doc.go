@@ -26,7 +26,8 @@
 // SCOM shows that it is no longer needed (parked.go). A request from SyncBack, which copies a
 // person's action at a pager to SCOM, is skipped instead of parked. A close or acknowledgement from
 // SyncBack is also skipped if the alert's state has changed since the person acted
-// (conditional.go).
+// (conditional.go). Any close that has waited is skipped if the alert's rule has failed since
+// (laterfailure.go).
 //
 // SCOM rejects a close while the monitor that raised the alert is unhealthy. Such a close is
 // repeated without the outbox (repeat.go). If the settings allow it, the monitor is reset

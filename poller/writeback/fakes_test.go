@@ -372,6 +372,8 @@ func (f *fakeTarget) get(read func()) {
 
 // rig is a writeback in its world; it lives in a bubble.
 type rig struct {
+	sentAgain []alert.ID
+
 	t      *testing.T
 	scom   *fakeTarget
 	out    *fakeOutbox
@@ -391,8 +393,12 @@ func newRig(t *testing.T) *rig {
 // begin starts a term.
 func (r *rig) begin() {
 	ctx, cancel := context.WithCancel(r.t.Context())
+	sendAgain := func(_ context.Context, a *alert.Alert) error {
+		r.sentAgain = append(r.sentAgain, a.ID)
+		return nil
+	}
 	r.w = New(r.cfg, Deps{Target: r.scom, Outbox: r.out, Parked: &r.parked, Origins: &r.origin, Rand: seeded.Float64(1),
-		Log: hclog.New(&hclog.LoggerOptions{Output: &r.log})})
+		Log: hclog.New(&hclog.LoggerOptions{Output: &r.log}), SendAgain: sendAgain})
 	r.done = make(chan error, 1)
 	w, done := r.w, r.done
 	go func() { done <- w.Run(ctx) }()

@@ -63,7 +63,7 @@ const (
 	RequestDone        Outcome = iota + 1 // SCOM has carried the request out
 	RequestAlreadyDone                    // no write was needed, or the alert to close is unknown to SCOM
 	RequestRejected                       // the request has failed for good, and is set aside for an operator
-	RequestSkipped                        // a Conditional request was dropped without being carried out
+	RequestSkipped                        // a Conditional request, or a close that came too late, was not carried out
 )
 
 // Outbox is the replicated queue of requests to SCOM. It is valid for one term of leadership. Reads

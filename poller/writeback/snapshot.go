@@ -52,6 +52,7 @@ func (w *Writer) readGroup(ctx context.Context, group []Request) (snapshot, erro
 	}
 
 	w.recordResponse()
+	w.saveFailureDates(snap)
 	for _, q := range group {
 		if snap.contains(q.Alert) {
 			w.progressOf(q.ID).absentSince = time.Time{}

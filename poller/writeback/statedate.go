@@ -44,7 +44,8 @@ func (w *Writer) stateSetBetween(
 // q overwrites that date in SCOM. The change may have been a reopening. An older resolve that has
 // not been read yet must then not close the alert. Only a date at most MaxAcknowledgeLead before
 // q.At is saved. SCOM's rows do not contain the date, so it is found by a binary search with
-// queries.
+// queries. A new leader lacks the date, so after a failover between the acknowledgement and the
+// reading of the resolve, a reopened alert can be closed again.
 func (w *Writer) saveStateDate(ctx context.Context, q Request, a *alert.Alert, snap snapshot) {
 	acted := snap.scomTime(q.At).Add(-clockTolerance)
 	raised := alert.MillisOf(a.TimeAdded).Add(time.Second)
@@ -66,24 +67,21 @@ func (w *Writer) saveStateDate(ctx context.Context, q Request, a *alert.Alert, s
 	w.stateDates.set(a.ID, q.At.Add(-age))
 }
 
-// stateDates holds when an alert's state was set, if that was shortly before the connector
-// acknowledged the alert. A person's resolve at a destination may close the alert only if it was
-// made after that date. The Writers of one term share the dates, but a new leader lacks them. So
-// after a failover between the acknowledgement and the reading of the resolve, a reopened alert can
-// be closed again.
-type stateDates struct {
+// alertDates holds a date for each alert, by this node's clock, for at least oldResolveAge from that
+// date. It is safe for concurrent use.
+type alertDates struct {
 	mu      sync.Mutex
 	byAlert map[alert.ID]time.Time
 }
 
-func (d *stateDates) set(id alert.ID, date time.Time) {
+func (d *alertDates) set(id alert.ID, date time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	maps.DeleteFunc(d.byAlert, func(_ alert.ID, at time.Time) bool { return time.Since(at) > oldResolveAge })
 	d.byAlert[id] = date
 }
 
-func (d *stateDates) get(id alert.ID) time.Time {
+func (d *alertDates) get(id alert.ID) time.Time {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.byAlert[id]

@@ -177,7 +177,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m := &Metrics{completed: prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "scomconnector_outbox_settled_total",
 		Help: "Settled close requests: SCOM has carried it out, already had that state, does not know the alert, or rejects it permanently. " +
-			"One from SyncBack may be skipped."}, []string{"outcome"})}
+			"One from SyncBack, or one whose rule has failed again, may be skipped."}, []string{"outcome"})}
 	for _, o := range outcomeNames {
 		m.completed.WithLabelValues(o)
 	}

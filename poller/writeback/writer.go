@@ -67,8 +67,11 @@ type Deps struct {
 	// Origins checks a Conditional request against the destination at which the person acted. Other
 	// requests do not need it.
 	Origins Origins
+	// SendAgain commits that the destinations which have the alert are sent it again, because its
+	// close was skipped. It may be nil. Its errors are those of an Outbox.
+	SendAgain func(ctx context.Context, a *alert.Alert) error
 	// Previous is the Writer that this one replaces within a term, or nil. The two Writers share
-	// their records of recent writes and of state dates.
+	// their records of recent writes and of dates.
 	Previous *Writer
 }
 
@@ -104,6 +107,7 @@ type Writer struct {
 	rand       func() float64
 	echoes     *echoStore // the connector's recent writes, to recognize them in later polls
 	isOutdated func(alert.Version) bool
+	sendAgain  func(context.Context, *alert.Alert) error
 	status     statusState
 	origins    Origins      // the destinations that Conditional requests come from
 	repeats    *repeatQueue // the closes that Repeat has queued
@@ -121,7 +125,8 @@ type Writer struct {
 	lastSuccess     time.Time             // when SCOM last accepted the write of a state or comment
 	staleRows       map[alert.ID]staleRow // outdated versions that SCOM keeps returning
 
-	stateDates *stateDates // when alerts' states were set before the connector acknowledged them
+	stateDates   *alertDates // when alerts' states were set before the connector acknowledged them
+	failureDates *alertDates // when the rules of requested alerts last failed
 
 	newWork  [2]chan struct{} // signals new work: [0] to the main worker, [1] to the slow one
 	wake     chan struct{}    // signalled by Wake
@@ -140,6 +145,7 @@ func New(cfg Config, deps Deps) *Writer {
 		newWork:         [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)},
 		wake:            make(chan struct{}, 1), origins: deps.Origins,
 		staleRows: make(map[alert.ID]staleRow),
+		sendAgain: deps.SendAgain,
 	}
 	w.repeats = &repeatQueue{writer: w, changed: make(chan struct{}, 1)}
 	w.draining, w.drain = context.WithCancel(context.Background())
@@ -147,9 +153,11 @@ func New(cfg Config, deps Deps) *Writer {
 	if deps.Previous != nil {
 		w.echoes = deps.Previous.echoes
 		w.stateDates = deps.Previous.stateDates
+		w.failureDates = deps.Previous.failureDates
 	} else {
 		w.echoes = &echoStore{}
-		w.stateDates = &stateDates{byAlert: map[alert.ID]time.Time{}}
+		w.stateDates = &alertDates{byAlert: map[alert.ID]time.Time{}}
+		w.failureDates = &alertDates{byAlert: map[alert.ID]time.Time{}}
 		w.echoes.init()
 	}
 

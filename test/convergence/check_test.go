@@ -215,6 +215,7 @@ func (s *site) look() {
 		return
 	}
 	s.leaderless = 0
+	s.checkSkippedCloses(leader)
 	for _, change := range status.Changes {
 		s.noteTerm(change.At)
 	}
@@ -363,7 +364,9 @@ func (s *site) checkRequests() {
 	for _, r := range s.requests {
 		s.observe(r.alert)
 		done := slices.ContainsFunc(r.alert.versions[r.after:], func(v version) bool { return v.ResolutionState == scomtest.Closed })
-		if !done && !r.destroyed && !s.precedesReopening(r) {
+		mayHaveWaited := s.excused.overlap(span{r.at, r.at.Add(promptClose)}) || s.lags.has(r.at) || len(s.steps) > 0
+		mayBeSkipped := mayHaveWaited && s.mayHaveFailedSince(r.alert, r.at)
+		if !done && !r.destroyed && !s.precedesReopening(r) && !mayBeSkipped {
 			s.fail(r.alert.name, "the accepted request to close %s was not carried out", r.alert.name)
 		}
 	}

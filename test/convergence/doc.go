@@ -68,7 +68,8 @@
 // When a person changes an alert at a destination with SyncBack, SCOM must follow within one minute
 // without faults. The connector may not close an alert unless somebody has requested that since the
 // alert was reopened. An alert that a tool has ended at the destination must make the status
-// degraded, or "amber" (syncback_test.go).
+// degraded, or "amber" (syncback_test.go). A close that has waited is skipped if, and only if, the
+// alert's rule has failed since (lateclose_test.go).
 //
 // Each fourth seed also has a history of storms and flapping (storms_test.go). Once an incident stands
 // for an alert, one must do so at every moment, through all crashes and failovers.

@@ -17,6 +17,7 @@ import (
 // request is a close request that a node has accepted.
 type request struct {
 	alert     *alert
+	at        time.Time
 	after     int  // how many versions the alert had when it was made
 	unseen    bool // no receiver had been sent an open version since its last close
 	destroyed bool // all data folders were lost or restored since
@@ -38,16 +39,19 @@ func (s *site) post(a *alert, detail string) {
 		later := a.versions[a.index(received[len(received)-1].modified)+1:]
 		return !slices.ContainsFunc(later, func(v version) bool { return v.ResolutionState == scomtest.Closed })
 	})
-	a.closePosted = a.closePosted || detail == "Closed"
+	posted := time.Now()
 	body := fmt.Sprintf(`{"id": %q, "detail": %q}`, a.id, detail)
 	resp, err := n.api.HTTP.Post("http://"+n.host+":8085/event_post/", "application/json", strings.NewReader(body))
+	if detail == "Closed" {
+		a.closesPosted = append(a.closesPosted, time.Now())
+	}
 	if err != nil {
 		return
 	}
 	resp.Body.Close()
 	s.note(a.name, "%s answers %d to the request %s", n.id, resp.StatusCode, detail)
 	if resp.StatusCode < http.StatusMultipleChoices && detail == "Closed" {
-		s.requests = append(s.requests, request{alert: a, after: after, unseen: !seen})
+		s.requests = append(s.requests, request{alert: a, at: posted, after: after, unseen: !seen})
 	}
 }
 

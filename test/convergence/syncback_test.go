@@ -91,7 +91,10 @@ func (s *site) checkCloses() {
 			if !v.byConnector() || v.ResolutionState != scomtest.Closed || a.versions[i-1].ResolutionState == scomtest.Closed {
 				continue
 			}
-			posted := a.closePosted && !s.bySyncBack(v)
+			if s.endsLaterFailure(a, i) {
+				s.fail(a.name, "%s was closed at %s, although its rule had failed while the request waited", a.name, clock(v.at))
+			}
+			posted := len(a.closesPosted) > 0 && !s.bySyncBack(v)
 			if !posted && !s.notedAfterForgottenClose(a, v) && !slices.ContainsFunc(a.deeds, func(d deed) bool { return s.asksToClose(d, i) }) {
 				s.fail(a.name, "%s was closed at %s, and nobody had asked for that", a.name, clock(v.at))
 			}
@@ -262,7 +265,9 @@ func (s *site) mayDiffer(d deed) bool {
 	}
 	setBack := slices.ContainsFunc(s.steps, func(st step) bool { return st.by < 0 && st.at.After(d.alert.raised()) })
 	overtaken := d.byJob && d.lastEvent().After(d.at)
-	return setBack || overtaken || d.byTimer || d.byTool || d.verb == toClose && (d.alert.now().Unhealthy || !s.isConfirmed(d)) || s.stateChangedSince(d)
+	failedAgain := d.verb == toClose && s.mayHaveFailedSince(d.alert, d.at)
+	return setBack || overtaken || failedAgain ||
+		d.byTimer || d.byTool || d.verb == toClose && (d.alert.now().Unhealthy || !s.isConfirmed(d)) || s.stateChangedSince(d)
 }
 
 // isConfirmed reports whether the connector must know that the deed's alert has arrived.

@@ -50,7 +50,7 @@ func TestAnAlertThatWasFilteredOutIsSentByOrder_Slow(t *testing.T) {
 			t.Error("the LAM has another one that the Filter holds back")
 		}
 		if got, want := w.traced(id, id, "Delivered late"), "Moogsoft accepted it at TT, 5 min after it was raised. "+
-			"At TT it was filtered out by the Filter (settings version 1). It was sent manually by somebody on witness at TT."; got != want {
+			"At TT it was filtered out by the Filter (settings version 1). It was sent at the request of somebody on witness at TT."; got != want {
 			t.Errorf("\n got %s\nwant %s", got, want)
 		}
 		if !strings.Contains(w.log.String(), "alert "+id+" sent to default, bypassing the Filter: delivered") {

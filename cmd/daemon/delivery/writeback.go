@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -41,6 +42,7 @@ func (s *supervisor) initWriteback(w *worker) {
 		},
 		IsOutdated: s.isOutdated,
 		Origins:    syncBackRequestChecker{s.Runner},
+		SendAgain:  func(ctx context.Context, a *alert.Alert) error { return s.sendAgain(ctx, requests, a) },
 		Log:        s.Log.Named("closes"),
 		Metrics:    s.writebackMetrics,
 		Previous:   s.writer.Load(),
@@ -67,6 +69,31 @@ func (r *Runner) isOutdated(v alert.Version) bool {
 		mayHaveOtherState := sent.State != v.State || sent.NeedsResend() && !sent.IsClosed()
 		return p.RemovedAt.IsZero() && sent.LastModified > v.LastModified && mayHaveOtherState
 	})
+}
+
+// sendAgain commits a send request for each destination at which the alert is open. A chat needs
+// none, because nobody ends an alert there. A send request overrides mutes and maintenance mode, so
+// during those the rule's failure is left to the pipeline's own rules.
+func (r *Runner) sendAgain(ctx context.Context, requests outbox, a *alert.Alert) error {
+	cfg, err := r.Settings.Get()
+	if err != nil || a.InMaintenance {
+		return err
+	}
+	now := time.Now()
+	for _, d := range cfg.AlertPipelines() {
+		mutes := r.Mutes.List().ForDestination(d.Name, math.MaxUint64) // the name is the newest
+		isMuted := mutes != nil && mutes.LastPeriod(a, now).End.After(now)
+		if isMuted || d.LifeCycle().IsChat() || !d.LifeCycle().IsOpen(r.state.Entry(d.Pipeline(), a.ID).Last) {
+			continue
+		}
+		request := state.SendRequest{Alert: a.ID, From: "the outbox (it had skipped a close)", At: now.UTC()}
+		err := requests.propose(ctx, state.Send{Pipeline: d.Pipeline(), Request: request}, "request the alert")
+		// Only a long outage fills a destination's list, and that must not stop the close requests.
+		if err != nil && !errors.Is(err, state.ErrFull) {
+			return err
+		}
+	}
+	return nil
 }
 
 // requestBatchingDelay is how long the writeback waits for more close requests, so that one call to

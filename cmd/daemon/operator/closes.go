@@ -147,7 +147,7 @@ func (c Closes) AwaitResult(ctx context.Context, id string) (v1.CloseVerdict, bo
 		changed := c.State.OutboxChanged()
 		if _, isPending := c.State.PendingRequest(id); !isPending {
 			if e, isCompleted := c.State.CompletedRequest(id); isCompleted {
-				return v1.CloseVerdict{Status: resultStatusOf(e.Request, e.Outcome), Reason: e.Reason, At: e.At}, true
+				return v1.CloseVerdict{Status: resultStatusOf(e), Reason: e.Reason, At: e.At}, true
 			}
 		}
 		select {
@@ -160,15 +160,19 @@ func (c Closes) AwaitResult(ctx context.Context, id string) (v1.CloseVerdict, bo
 
 // resultStatusOf returns the status of a completed request. Only a request to close uses the word
 // "closed".
-func resultStatusOf(r state.CloseRequest, o state.RequestOutcome) string {
+func resultStatusOf(e state.CompletedRequest) string {
 	done := "closed"
-	if r.KeepState || r.State != alert.StateClosed {
+	if e.Request.KeepState || e.Request.State != alert.StateClosed {
 		done = "done"
 	}
-	switch o {
+	switch e.Outcome {
 	case state.RequestDone:
 		return done
 	case state.RequestAlreadyDone:
+		isSkippedForSyncBack := syncback.IsRequestID(e.Request.ID) && e.Reason != ""
+		if isSkippedForSyncBack || e.Reason == alert.SkippedFailedAgain {
+			return "skipped"
+		}
 		return "already_" + done
 	}
 	return "refused"
@@ -206,17 +210,13 @@ func (c Closes) LimitedOutbox(maxPending, maxSettled int) v1.OutboxList {
 
 	for _, s := range c.State.CompletedRequests(maxSettled) {
 		e := outboxEntry(s.Request)
-		status := resultStatusOf(s.Request, s.Outcome)
-		if syncback.IsRequestID(e.ID) && s.Outcome == state.RequestAlreadyDone && s.Reason != "" {
-			status = "skipped"
-		}
 		list.Settled = append(list.Settled, v1.SettledEntry{
 			ID:     e.ID,
 			Alert:  e.Alert,
 			State:  e.State,
 			Fields: e.Fields,
 			From:   e.From,
-			Status: status,
+			Status: resultStatusOf(s),
 			Reason: s.Reason,
 			Asked:  e.At,
 			At:     s.At,

@@ -20,7 +20,7 @@ func TestOnlyARequestToCloseEndsAsClosed(t *testing.T) {
 		{state.CloseRequest{State: alert.StateAcknowledged}, state.RequestDone, "done"},
 		{state.CloseRequest{State: alert.StateClosed, KeepState: true}, state.RequestAlreadyDone, "already_done"},
 	} {
-		if got := resultStatusOf(c.request, c.outcome); got != c.want {
+		if got := resultStatusOf(state.CompletedRequest{Request: c.request, Outcome: c.outcome}); got != c.want {
 			t.Errorf("%+v: got %q, want %q", c, got, c.want)
 		}
 	}

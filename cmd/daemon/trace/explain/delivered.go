@@ -144,13 +144,13 @@ func (s *alertTrace) dueSince(receipt *record.Entry) alert.Millis {
 }
 
 // describeBeforeReceipt describes the last decision about the same version before its receipt, and
-// any manual request to send the alert.
+// any request to send the alert.
 func (s *alertTrace) describeBeforeReceipt(receipt *record.Entry) string {
 	var decision, request string
 	for i := 0; &s.entries[i] != receipt; i++ {
 		switch e := &s.entries[i]; {
 		case e.Outcome == alert.OutcomeSendRequested:
-			request = fmt.Sprintf("It was sent manually by %s at %s.",
+			request = fmt.Sprintf("It was sent at the request of %s at %s.",
 				cmp.Or(v1.OneLine(e.ChangedBy), "somebody"), s.formatTime(e.LastModified))
 		case e.Outcome == alert.OutcomeMuted: // the delay counts from the mute's end
 		case e.Version == receipt.Version:
