@@ -101,7 +101,7 @@ func (f *codec) summary(x *ledger.Summary) {
 	f.bool(&x.Flaps, &x.HasNews)
 	f.string(&x.TemplateJSON, &x.Route)
 	f.size(&x.Held, &x.HeldAtOpening)
-	f.millis(&x.BeganAt, &x.AdmitsUntil)
+	f.millis(&x.BeganAt, &x.WaitsUntil)
 }
 
 func (f *codec) flagEdit(x **ledger.FlagEdit) {

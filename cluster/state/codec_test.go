@@ -101,7 +101,7 @@ func everyOp() []Op {
 			Flags: &ledger.FlagEdit{To: ledger.Flags{
 				Faults: ledger.Faults{Page: ledger.Fault{Lasted: time.Second, OnlyAlert: testID(3)}},
 				Summaries: []ledger.Summary{
-					{Number: 300, Kind: 1 << 60, TemplateJSON: "{}", Route: "ops", HasNews: true, Held: 4, HeldAtOpening: 3, BeganAt: ms0, AdmitsUntil: ms0 + 5},
+					{Number: 300, Kind: 1 << 60, TemplateJSON: "{}", Route: "ops", HasNews: true, Held: 4, HeldAtOpening: 3, BeganAt: ms0, WaitsUntil: ms0 + 5},
 					{Number: 301, Flaps: true},
 				},
 			}}},

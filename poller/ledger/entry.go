@@ -97,8 +97,8 @@ type Baseline struct {
 	Severity alert.Severity
 	// Repeats is the repeat count, shortened to a byte; see baseline_repeats.go in package decide.
 	Repeats uint8
-	// HeldBy is the summary that stands for the alert, or EndedWhileHeld. It is independent of Kind,
-	// which is BaselineVoid if the alert has no other reason for a baseline.
+	// HeldBy is the summary that stands for the alert, or a value such as EndedWhileHeld. It is
+	// independent of Kind, which is BaselineVoid if the alert has no other reason for a baseline.
 	HeldBy alert.SummaryNumber
 	// RepeatedAt is when the rule last failed, which starts its quiet interval (see
 	// decide.QuietInterval). Zero stands for the time at which the alert was raised.
@@ -121,7 +121,8 @@ const (
 	// classified as BaselineOlder again.
 	BaselineVoid
 	// BaselineDropped: the alert's rule last failed during a mute that discards such failures
-	// (AtEnd "monitors"). A mere edit of the alert must not page afterwards.
+	// (AtEnd "monitors"), or its summary has ended for lack of room. A mere edit of the alert must not
+	// page afterwards.
 	BaselineDropped
 	BaselineResolved // a rule's alert is Resolved, and has not repeated since
 	BaselineReopened // a rule's alert is Resolved, and has repeated since

@@ -88,6 +88,10 @@ func (f *Forecast) Predict(a *alert.Alert, inGroups bool) Prediction {
 	}
 }
 
+// CountSentByName returns how many of the alerts that were predicted as Summarised are too few for a
+// summary. They are sent by name after a short wait.
+func (f *Forecast) CountSentByName() int { return f.summaries.CountSentByName() }
+
 // Reminds reports whether the alert would be sent again as a reminder, even if it does not change.
 func (f *Forecast) Reminds(a *alert.Alert, inGroups bool) bool {
 	known := decide.Known{Entry: f.entry(a.ID), MayBeOutsideGroups: !inGroups, ReminderGranted: true}

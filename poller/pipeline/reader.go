@@ -102,7 +102,7 @@ func newReader(p *Pipeline, c *clock, f *inFlight, q *queue, g *gate) *reader {
 
 	r.lookups.callDone = make(chan struct{}, 1)
 	r.reminders = newReminders(p)
-	r.summaries = newSummaries(p)
+	r.summaries = newSummaries(r)
 	r.rereads.idsPerQuery = retry.NewQuerySize(alert.MaxQueryIDs)
 	r.member = share.NewMember(&p.shared.budget, p.sharing, sharedReader{Source: p.source, pipeline: p, queue: q})
 	if !p.cfg.SendRepeatCounts {
@@ -140,7 +140,7 @@ func (r *reader) run(ctx context.Context) {
 		r.sendRequests.changed = r.pipeline.sendRequests.Changed()
 		pause := r.step(ctx)
 		r.advanceSummaries(ctx)
-		if !r.sleep(ctx, r.limitPause(pause)) {
+		if !r.sleep(ctx, r.summaries.UntilNextBatch(r.scomNow(), pause)) {
 			return
 		}
 	}

@@ -49,8 +49,8 @@ const (
 	rereadAfterLongLookup                         // the alert waits for its rule or monitor until the Filter can decide
 	rereadQueuedEvent                             // the alert's queued event must be canceled if maintenance mode begins
 	rereadForNewMute                              // the alert's queued event must be canceled if a new mute covers it
+	rereadHeld                                    // the alert is held back; it is read before its summary's reminder
 	rereadForReminder                             // a reminder is due
-	rereadHeld                                    // a summary holds the alert, and is over, or a mute has begun
 	rereadDeferredEnd                             // a resolve or close waits until the pager's queue is shorter
 )
 

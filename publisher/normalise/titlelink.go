@@ -31,7 +31,8 @@ func (n *Normaliser) defaultTitle(e *Event) string {
 		// title.
 		titled.Text[TextSource] = HostOf(e.Alert)
 	}
-	return titled.Title(maxTitleChars)
+	note := e.EndNote()
+	return titled.Title(maxTitleChars-len(note)) + note
 }
 
 // closeDisplaysName reports whether the close of an alert displays the alert's name. The close must

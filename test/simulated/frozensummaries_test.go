@@ -158,15 +158,16 @@ func (v *vendorSite) checkSummariesResume(hasRecord bool) {
 	requests := len(v.server.Received())
 	v.start("primary")
 	v.untilMinute(68)
-	if again := v.server.Received()[requests:]; len(again) > 0 {
-		v.t.Errorf("the pager has got %d requests after the start, such as %s", len(again), again[0].Body)
+	wantNewPages("after the start, when the flapping alert has lasted for ten minutes", lastFlap)
+	if again := v.server.Received()[requests:]; len(again) != 2 { // that page, and the end of its summary
+		v.t.Errorf("the pager has got %d requests after the start", len(again))
 	}
 	if _, sent := v.lams[0].Latest(frozenID(ofTheTeam)); sent {
 		v.t.Error("the team has got its alert again")
 	}
 	if hasRecord {
 		for n, fate := range map[int]string{
-			mutedByList: v1.TracedMuted, firstOfStorm: v1.TracedDelivered, lastFlap: v1.TracedSummarised, lastOfRule: v1.TracedSummarised,
+			mutedByList: v1.TracedMuted, firstOfStorm: v1.TracedDelivered, lastFlap: v1.TracedDelivered, lastOfRule: v1.TracedSummarised,
 		} {
 			isFrozenStep := func(s v1.TracedStep) bool { return s.At.Before(frozenMinute(60)) }
 			if !slices.ContainsFunc(v.trace("primary", frozenID(n)).Alerts, func(a v1.TracedAlert) bool {
@@ -188,7 +189,7 @@ func (v *vendorSite) checkSummariesResume(hasRecord bool) {
 		v.t.Error("a muted alert has paged before the mute's later end")
 	}
 	v.untilMinute(93)
-	wantNewPages("after the mute and the flapping", mutedByList, mutedLater, lastFlap)
+	wantNewPages("after the mute", mutedByList, mutedLater)
 
 	var open []string
 	for _, i := range v.pager.Incidents() {

@@ -16,14 +16,14 @@ import (
 
 const (
 	heartbeatName = "Health Service Heartbeat Failure"
-	stormTitle    = heartbeatName + " on 290 or more other objects"
+	stormTitle    = heartbeatName + " on 290 objects"
 	flapTitle     = heartbeatName + " (keeps returning) on srv000.contoso.com"
 )
 
 // deadServer passes the Filter of every recipe.
 func deadServer(number int) scomtest.Alert {
 	return scomtest.Alert{
-		Name: heartbeatName, Severity: scomtest.Error, Priority: 2, IsMonitorAlert: true,
+		Name: heartbeatName, Severity: scomtest.Error, Priority: 2, IsMonitorAlert: true, Description: fmt.Sprintf("srv%03d is silent", number),
 		PrincipalName: fmt.Sprintf("srv%03d.contoso.com", number), ObjectID: fmt.Sprintf("00000000-0000-4000-8000-%012d", number),
 	}
 }
@@ -138,7 +138,7 @@ func (v *vendorSite) playStorm(crashes bool) {
 	if left := v.held(lasting); len(left) > 0 || v.incidentTitled(stormTitle).Status != "resolved" {
 		v.t.Errorf("%v have not paged, or the summary is open", left)
 	}
-	if requests := len(v.server.Received()); requests > 14+11+2 { // a new alert may trigger the summary again
+	if requests := len(v.server.Received()); requests > 14+11+2 { // a crash may repeat a request
 		v.t.Errorf("%d requests, want none for the closes of the held alerts", requests)
 	}
 	if s := v.status(v.leader()); len(s.Pipelines[0].Summaries) > 0 || s.Verdict.Level != v1.OK {
@@ -180,12 +180,13 @@ func TestAFlappingMonitorIsOneIncident(t *testing.T) {
 		v.flap(20)
 		v.crashAndStart("primary")
 		v.flap(20)
+		v.textHas(fmt.Sprint(v.incidentTitled(flapTitle).Details), "srv000 is silent", "keeps opening and closing")
 		v.group.Raise(deadServer(0))
-		v.wantIncidents("after 40 flaps", 29*time.Minute, 4, 1)
-		v.wantIncidents("down for good", 2*time.Minute, 5, 1)
-		if v.incidentTitled(flapTitle).Status != "resolved" {
-			v.t.Error("the summary is still open")
-		}
+		v.wantIncidents("after 40 flaps", 9*time.Minute, 4, 1)
+		v.change("primary", `"Name":"pagerduty"`, `"Name":"pagerduty","Alarms":false`) // restarts no timer
+		v.wantIncidents("down for good", time.Minute, 5, 2)
+		v.group.StepClock(20 * time.Minute)
+		v.wantIncidents("when it is calm", time.Minute, 5, 1)
 	})
 }
 
@@ -221,23 +222,25 @@ func TestAHeldAlertThatBecomesMoreSeverePages(t *testing.T) {
 	})
 }
 
-func TestARulesHeldAlertsAreNotSentLaterButRepeatTheirSummary_Slow(t *testing.T) {
+func TestARulesHeldAlertRepeatsItsSummaryUntilItsFaultIsNew_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
 		ids := v.raiseStorm(15, ofARule)
 		v.wantIncidents("in the storm", time.Minute, 11, 11)
-		title := heartbeatName + " on 5 or more other objects"
-		v.pager.Resolve(v.incidentTitled(title).Key, "Sam")
-		v.wantIncidents("without a repeat", 2*time.Hour, 11, 10)
-		v.group.Repeat(v.held(ids)[0])
+		held := v.held(ids)
+		v.pager.Resolve(v.incidentTitled(heartbeatName+" on 5 objects").Key, "Sam")
+		v.wantIncidents("without a repeat", 10*time.Minute, 11, 10)
+		v.group.Repeat(held[0])
 		v.wantIncidents("after a repeat", 10*time.Second, 12, 11)
 
-		v.pager.Resolve(v.incidentTitled(title).Key, "Sam")
-		v.pass(10 * time.Minute)
 		v.stop("primary")
-		v.group.Repeat(v.held(ids)[1])
+		v.pass(2 * time.Hour)
+		v.group.Repeat(held[1])
 		v.start("primary")
-		v.wantIncidents("after a repeat that no node saw", time.Minute, 13, 11)
+		v.wantIncidents("after a new fault that no node saw", 10*time.Second, 13, 12)
+		if slices.Contains(v.held(ids), held[1]) {
+			v.t.Error("the new fault has not paged by name")
+		}
 		v.closeAll(ids)
 		v.wantIncidents("when all are closed", 6*time.Minute, 13, 0)
 	})
@@ -269,7 +272,7 @@ func TestAMuteEmptiesASummaryAndItsEndPagesOnce_Slow(t *testing.T) {
 		v.pass(10 * time.Second)
 		v.muteForMinutes(20, v1.MuteSelection{Host: "srv*"})
 		v.wantIncidents("during the mute", 19*time.Minute, 10, 10)
-		v.wantIncidents("after the mute", 3*time.Minute, 21, 21)
+		v.wantIncidents("after the mute", 3*time.Minute, 11, 11)
 	})
 }
 
@@ -301,7 +304,7 @@ func TestASummarysLinkListsItsAlertsOnEveryNode_Slow(t *testing.T) {
 		held := v.held(ids)
 		v.closeAll(held[:5])
 		v.pass(time.Minute)
-		link := v.incidentTitled(heartbeatName + " on 610 or more other objects").Links[0]
+		link := v.incidentTitled(heartbeatName + " on 610 objects").Links[0]
 		_, summaryID, _ := strings.Cut(link, "/alerts?q=")
 		for _, node := range v.members {
 			page := v.get(node, "/alerts?q="+summaryID)
@@ -316,7 +319,7 @@ func TestASummarysLinkListsItsAlertsOnEveryNode_Slow(t *testing.T) {
 
 		v.closeAll(held[6:])
 		v.pass(6 * time.Minute)
-		v.traceSays(held[5], "after its summary was over")
+		v.traceSays(held[5], "after it was no longer held back")
 	})
 }
 
@@ -332,6 +335,7 @@ func TestAPreviewKnowsOfSummaries(t *testing.T) {
 			{`"SummariseAfter":5`, `"SummariseAfter":0`, 35, 0},
 			{`"SummariseAfter":5`, `"SummariseAfter":6`, 0, 0},
 			{"severity == 'Error'", "severity != 'Information'", 5, 25},
+			{`"severity == 'Error'"`, `"severity == 'Error' or host < 'srv008'"`, 8, 0}, // three are too few for a summary
 		} {
 			s, err := v.operator("primary").Simulate(v.t.Context(), v.edited(test.old, test.next), v1.SimulateQuery{})
 			if err != nil {

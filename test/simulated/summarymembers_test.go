@@ -8,6 +8,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
@@ -24,28 +25,124 @@ func (v *vendorSite) resolveAll() {
 	}
 }
 
-func TestANewAlertTriggersItsSummaryAgain(t *testing.T) {
-	for name, isMonitorAlert := range map[string]bool{"monitors": true, "rules": false} {
-		t.Run(name, func(t *testing.T) {
-			atPagerDuty(t, recipe{"RemindMinutes": 0}, site{nodes: 1}, func(v *vendorSite) {
-				raise := func(server int) {
-					a := deadServer(server)
-					a.IsMonitorAlert = isMonitorAlert
-					v.group.Raise(a)
+func TestMutedAlertsAndThoseInMaintenanceModeKeepNoOtherInASummary(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
+		v.raiseStorm(10)
+		v.pass(5 * time.Second)
+		var ids []string
+		for _, server := range []int{100, 101, 102, 103, 200, 201, 202, 203, 300} {
+			ids = append(ids, v.group.Raise(deadServer(server)))
+		}
+		v.wantIncidents("in the storm", time.Minute, 11, 11)
+		v.muteForMinutes(15, v1.MuteSelection{Host: "srv1*"})
+		for _, id := range ids[4:8] {
+			a, _ := v.group.Get(id)
+			a.InMaintenance = true
+			v.group.Raise(a) // unlike Update, this keeps LastModified, as SCOM does
+		}
+		v.wantIncidents("when the others are silenced", 11*time.Minute, 12, 12)
+		if held := v.held(ids); !slices.Equal(held, ids[:8]) {
+			v.t.Errorf("%v are held, want all but the last of %v", held, ids)
+		}
+		v.wantIncidents("after the mute", 10*time.Minute, 13, 12)
+		v.incidentTitled(heartbeatName + " on 4 objects")
+	})
+}
+
+// The first night's ten alerts have been sent. They must count too, or each night would page more.
+func TestEachNightsFailuresOfARuleAreAStormOfTheirOwn(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	entry := printedRecipe(t, "ntfy")
+	entry["MaxRequestsPerMinute"] = 0
+	withRecipe(t, entry, site{nodes: 1}, func(v *vendorSite) {
+		ids := v.raiseStorm(40, ofARule)
+		for night := 1; night <= 3; night++ {
+			v.pass(time.Second)
+			if night == 3 {
+				v.change("primary", `"Name":"ntfy"`, `"Name":"ntfy","Alarms":false`)
+			}
+			v.pass(2 * time.Minute)
+			all := v.ntfy.Notifications()
+			if last := all[len(all)-1]; len(all) != 11*night || !strings.HasPrefix(last.Title, heartbeatName+" on 30 objects") {
+				v.t.Fatalf("night %d: %d notifications, and the last is %+v", night, len(all), last)
+			}
+			v.group.StepClock(24 * time.Hour)
+			v.pass(time.Minute)
+			slices.Reverse(ids)
+			for _, id := range ids {
+				v.group.Repeat(id)
+				v.pass(200 * time.Millisecond)
+			}
+		}
+	})
+}
+
+func TestNoEndReadsAsAnAllClearWhileAlertsAreHeld(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	for _, vendor := range []string{"ntfy", "slack"} {
+		t.Run(vendor, func(t *testing.T) {
+			withRecipe(t, printedRecipe(t, vendor), site{nodes: 1}, func(v *vendorSite) {
+				named := v.raiseStorm(10)
+				v.pass(5 * time.Second)
+				held := v.raiseStorm(8, func(a *scomtest.Alert) {
+					a.PrincipalName = "held-" + a.PrincipalName
+					a.ObjectID = ""
+				})
+				v.pass(2 * time.Minute)
+				v.closeAll(named)
+				v.pass(2 * time.Minute)
+				v.textHas(v.lastBody(), "Closed: ", "Still open: 8 other alerts of this name")
+
+				v.closeAll(held[1:])
+				v.pass(6 * time.Minute)
+				if last := v.lastBody(); !strings.Contains(last, "held-srv000") || strings.Contains(last, "Closed") {
+					v.t.Errorf("the last message is %s, want the server that is still down", last)
 				}
-				for server := range 15 {
-					raise(server)
-				}
-				v.wantIncidents("in the storm", time.Minute, 11, 11)
-				raise(100)
-				v.wantIncidents("while the incident is open", time.Minute, 11, 11)
-				v.resolveAll()
-				v.wantIncidents("without a new alert", time.Minute, 11, 0)
-				raise(101)
-				v.wantIncidents("after a new alert", 5*time.Second, 12, 1)
 			})
 		})
 	}
+}
+
+func (v *vendorSite) lastBody() string {
+	all := v.server.Received()
+	return string(all[len(all)-1].Body)
+}
+
+func TestADeadServerIsOnePageInEveryLanguage(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	atPagerDuty(t, recipe{}.withoutSummaries(), site{nodes: 1}, func(v *vendorSite) {
+		heartbeat := scomtest.Rule{Name: "Microsoft.SystemCenter.HealthService.Heartbeat", DisplayName: "Taktfehler", Monitor: true}
+		ping := scomtest.Rule{Name: "Microsoft.SystemCenter.HealthService.ComputerDown", DisplayName: "Keine Verbindung", Monitor: true}
+		raise := func(monitor scomtest.Rule, host string) string {
+			monitor.Pack = "Microsoft.SystemCenter.2007"
+			v.group.SetRule(monitor)
+			id := v.group.Raise(monitor.Alert(scomtest.Alert{
+				Severity: scomtest.Error, ObjectPath: alert.WatchersPath, ObjectDisplayName: host + ".contoso.com",
+			}))
+			v.pass(5 * time.Second)
+			return id
+		}
+		raise(heartbeat, "first")
+		raise(ping, "first")
+		v.wantIncidents("before the monitors are known", 0, 2, 2)
+
+		closed := raise(heartbeat, "recovers")
+		second := raise(ping, "recovers")
+		vanished := raise(heartbeat, "vanishes")
+		raise(ping, "vanishes")
+		v.crashAndStart("primary")
+		v.wantIncidents("afterwards", 6*time.Minute, 4, 4)
+		v.traceSays(second, "the first stands for both")
+
+		v.closeAll([]string{closed})
+		v.wantIncidents("while the second alert may still close", 4*time.Minute, 4, 3)
+		v.change("primary", `"Name":"pagerduty"`, `"Name":"pagerduty","Alarms":false`) // restarts no timer
+		v.group.Delete(vanished)
+		v.wantIncidents("when it has outlasted the first", 70*time.Second, 5, 4)
+		v.muteForMinutes(1, v1.MuteSelection{Host: "other"}) // its end starts a reconcile
+		v.wantIncidents("after a first alert has vanished", 7*time.Minute, 6, 5)
+	})
 }
 
 func TestAFlappingMonitorThatReturnsTriggersItsResolvedSummary_Slow(t *testing.T) {
@@ -127,10 +224,10 @@ func TestASummaryIsAcknowledgedWithItsAlerts(t *testing.T) {
 func TestAlertsShareASummaryOnlyIfTheMappingRoutesThemAlike(t *testing.T) {
 	mapping := recipe{"severity": "host startsWith 'prod' ? 5 : 2", "custom_info.team": "host startsWith 'prod' ? 'ops' : 'lab'"}
 	atPagerDuty(t, recipe{"Mapping": mapping}, site{nodes: 1}, func(v *vendorSite) {
-		v.raiseStorm(12)
+		v.raiseStorm(14)
 		v.raiseStorm(15, func(a *scomtest.Alert) { a.PrincipalName = "prod-" + a.PrincipalName })
 		v.wantIncidents("in both storms", time.Minute, 22, 22)
-		production := v.incidentTitled(heartbeatName + " on 5 or more other objects")
+		production := v.incidentTitled(heartbeatName + " on 5 objects")
 		if production.Severity != "critical" || production.Details["team"] != "ops" {
 			v.t.Errorf("got %+v, want it critical and for ops", production)
 		}
@@ -152,31 +249,6 @@ func TestASummaryHasAKeyOfItsOwnAtAPagingWebhook_Slow(t *testing.T) {
 		if len(ofServer) != 7 || !strings.Contains(ofServer[6], `"ended":false`) {
 			v.t.Errorf("the server's incident is not open in the end: %s", bodies)
 		}
-	})
-}
-
-func TestAChatReadsOfAHeldAlertsNewFaultDespiteANoisyOne_Slow(t *testing.T) {
-	testmain.SkipUnlessReal(t)
-	withRecipe(t, printedRecipe(t, "slack"), site{nodes: 1}, func(v *vendorSite) {
-		noisy := deadServer(100)
-		quiet := deadServer(101)
-		noisy.IsMonitorAlert = false
-		quiet.IsMonitorAlert = false
-		v.raiseStorm(10, ofARule)
-		v.pass(10 * time.Second)
-		ids := v.group.RaiseAll([]scomtest.Alert{noisy, quiet})
-		for range 9 {
-			v.pass(10 * time.Minute)
-			v.group.Repeat(ids[0])
-		}
-		v.pass(time.Minute)
-		if seen := v.seen(); strings.Contains(seen, "Again") {
-			v.t.Fatalf("got %s before the new fault", seen)
-		}
-		v.group.Repeat(ids[1])
-		v.pass(10 * time.Second)
-		text, _ := v.shown()
-		v.textHas(text, "Again: "+heartbeatName+" on 2 or more other objects")
 	})
 }
 

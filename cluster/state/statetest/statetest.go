@@ -60,7 +60,7 @@ func Summaries(p state.PipelineInfo, tag byte) state.Commit {
 	at := alert.MillisOf(time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC))
 	storm := ledger.Summary{
 		Number: 1000 + alert.SummaryNumber(tag), Kind: 1 << 60, TemplateJSON: `{"Name":"Größe"}`, Route: "ops", HasNews: true,
-		Held: 4, HeldAtOpening: 3, BeganAt: at, AdmitsUntil: at.Add(5 * time.Minute),
+		Held: 4, HeldAtOpening: 3, BeganAt: at, WaitsUntil: at.Add(5 * time.Minute),
 	}
 	flapping := ledger.Summary{Number: 2000 + alert.SummaryNumber(tag), Kind: 2, Flaps: true, TemplateJSON: `{"Name":"link"}`, Held: 1, BeganAt: at}
 	c := state.Commit{Pipeline: p.Name, Rewinds: p.Rewinds}

@@ -142,3 +142,17 @@ func (e *effectCounter) add(a *alert.Alert) {
 		e.Outdated++
 	}
 }
+
+// result returns the effect on all added alerts. Only now is it known which batches are too small for a
+// summary, so that their alerts are sent by name.
+func (e *effectCounter) result() *v1.SimulatedEffect {
+	byName := e.forecast.CountSentByName()
+	if e.forecastInUse != nil {
+		byName -= e.forecastInUse.CountSentByName()
+	}
+	byName = min(max(byName, 0), e.Summarised)
+	effect := e.SimulatedEffect
+	effect.Opened += byName
+	effect.Summarised -= byName
+	return &effect
+}

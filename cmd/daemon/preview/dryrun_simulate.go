@@ -152,7 +152,7 @@ func (r *DryRun) Simulate(ctx context.Context, query v1.SimulateQuery) (v1.Simul
 		_, known := r.origins.ByPipeline[d.Pipeline()]
 		result.StartsNow = !known && r.tried.SendPolicy(d).FirstStart == "now"
 		if effects[i] != nil {
-			result.Effect = &effects[i].SimulatedEffect
+			result.Effect = effects[i].result()
 		}
 		if warnings[i] != nil {
 			result.Warnings = append(result.Warnings, human.Sentence(warnings[i].Error()))

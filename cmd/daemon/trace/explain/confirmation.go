@@ -92,7 +92,7 @@ func (s *alertTrace) describeFirstReceipt() string {
 	if age := first.LastModified.Sub(s.raisedAt); s.wasSentAfterMute() {
 		reference = "its mute ended"
 	} else if wait := s.lastWait(); wait != nil && wait.Outcome == alert.OutcomeSummarised {
-		reference = "its summary was over"
+		reference = "it was no longer held back"
 	} else if wait != nil {
 		reference = "its hold expired"
 	} else if s.raisedAt != 0 && age >= 0 && age <= lateThreshold {

@@ -246,6 +246,8 @@ func (s *alertTrace) describeClose() string {
 		ending = "."
 	}
 	switch {
+	case s.id.IsSummary():
+		return "The summary has ended" + ending
 	case e.Vanished:
 		return "It was no longer in SCOM" + ending
 	case e.ChangedBy == "":

@@ -102,6 +102,9 @@ func (s *alertTrace) describeStep(e *record.Entry) string {
 	case alert.OutcomeOnHold:
 		return "on hold until " + s.formatTime(holdEnd(e))
 	case alert.OutcomeSummarised:
+		if isFirstAlert(e.Detail) {
+			return "held back: its server's first alert stands for it"
+		}
 		return "held back: the summary " + v1.OneLine(e.Detail) + " stands for it"
 	case alert.OutcomeMuted:
 		return mutedStep(e)

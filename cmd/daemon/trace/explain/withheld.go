@@ -6,6 +6,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/ledger"
 	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/lists"
@@ -39,12 +40,7 @@ func (s *alertTrace) explainWithheld(line *v1.TracedAlert) {
 				s.formatTime(holdEnd(e))), s.blocker(s.dest))
 		line.Do = "to send it now: " + code(s.sendCommand(line))
 	case alert.OutcomeSummarised:
-		line.Fate = v1.TracedSummarised
-		line.Word = "In a summary"
-		s.reason = "a summary stands for it"
-		line.Why = "It followed too many alerts of its kind (`SummariseAfter`). For its summary, search for " +
-			code(v1.OneLine(e.Detail)) + "."
-		line.Do = "to send it now: " + code(s.sendCommand(line))
+		s.explainSummarised(line)
 	case alert.OutcomeClosedInHold:
 		s.reason = "it was closed while on hold"
 		line.Word = "Closed on hold"
@@ -84,7 +80,36 @@ func (s *alertTrace) explainWithheld(line *v1.TracedAlert) {
 	}
 }
 
+// explainSummarised explains an alert for which a summary, or a dead server's first alert, stands.
+func (s *alertTrace) explainSummarised(line *v1.TracedAlert) {
+	// Another summary may have taken the alert over since its entry was recorded.
+	holder := v1.OneLine(s.lastDecision.Detail)
+	if heldBy := s.Entry(s.dest.Pipeline, s.id).Baseline.HeldBy; heldBy > ledger.EndedWhileHeld {
+		holder = heldBy.ID().String()
+	}
+
+	line.Fate = v1.TracedSummarised
+	line.Word = "In a summary"
+	s.reason = "a summary stands for it"
+	line.Why = "It followed too many alerts of its kind (`SummariseAfter`). Within ten minutes, it is sent or a summary counts it. " +
+		"For its summary, search for " + code(holder) + "."
+	if isFirstAlert(holder) {
+		line.Word = "Second alert"
+		s.reason = "its server's first alert stands for it"
+		line.Why = "SCOM has raised two alerts for this dead server, and the first stands for both. " +
+			"This one is sent if it outlasts the first by five minutes."
+	}
+	line.Do = "to send it now: " + code(s.sendCommand(line))
+}
+
+// isFirstAlert reports whether the Detail of an entry with OutcomeSummarised names no summary, because a
+// dead server's first alert stands for the alert.
+func isFirstAlert(detail string) bool { return detail == ledger.HeldByFirstAlert.ID().String() }
+
 func (s *alertTrace) describeUnselectedChange(e *record.Entry) string {
+	if s.id.IsSummary() && e.State == alert.StateClosed {
+		return "The summary has ended without a message, because its alerts were sent by name, or a newer summary has them."
+	}
 	return "Its change of " + s.formatTime(e.LastModified) + " is not one that this destination's `Changes` selects."
 }
 
