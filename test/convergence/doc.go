@@ -86,7 +86,8 @@
 //
 // With reminders, each monitor's alert that is due for one must be open at the receiver after two
 // more intervals. A rule's alert must never have been sent again without a repeat. Then some rules
-// fail again, and each failure must reach people once (failures_test.go).
+// fail again after the quiet interval, and that must reach each pager and chat once, with or without
+// reminders (failures_test.go).
 //
 // # Extending and running the test
 //

@@ -10,6 +10,18 @@ import (
 // Only a repeat shows that a rule's fault is back. This file checks the two rules that follow from
 // that: a repeat after a pause is a new fault, and a mute with AtEnd "monitors" drops a failure.
 
+// quietTime is longer than the quiet interval, as the manual states it.
+const quietTime = 67 * time.Minute
+
+// skipTime lets time pass for SCOM's alerts alone, which is far cheaper than polling for so long.
+func (s *site) skipTime(d time.Duration) {
+	s.stepClock(d)
+	s.pass(moment)
+}
+
+// getsNewFaults reports whether the destination is sent a rule's alert again when its fault is back.
+func (d destination) getsNewFaults() bool { return d.remind > 0 || d.isPager() || d.isChat() }
+
 // droppedByMute reports whether a pager may lack a rule's alert because a mute has dropped its last failure.
 func (d difference) droppedByMute() bool {
 	if d.ended() || d.confirmed() || !d.destination.isPager() || d.alert.now().IsMonitorAlert {
@@ -46,17 +58,19 @@ func (s *site) pagesDespiteDrop(m *muting, a *alert, to destination) bool {
 }
 
 // mayBeNewFault reports whether these versions of an Acknowledged alert allow a page.
-func (d difference) mayBeNewFault(all []version) bool {
+func mayBeNewFault(all []version) bool {
 	last := all[len(all)-1]
-	return d.destination.remind > 0 && !last.IsMonitorAlert && last.RepeatCount > all[0].RepeatCount
+	return !last.IsMonitorAlert && last.RepeatCount > all[0].RepeatCount
 }
 
 // checkNewFaults lets some rules fail twice, after a pause in which none has failed. The first
-// failure must reach people. The second must not reach a chat, nor page for an Acknowledged alert.
+// failure must reach people. The second must not reach a chat or a pager without reminders, nor page
+// for an Acknowledged alert.
 func (s *site) checkNewFaults(c config) {
 	if len(s.steps) > 0 { // the last repeat may have a date in the future
 		return
 	}
+	s.skipTime(quietTime)
 	rules := slices.DeleteFunc(slices.Clone(s.alerts), func(a *alert) bool {
 		s.observe(a)
 		now := a.now()
@@ -73,7 +87,7 @@ func (s *site) checkNewFaults(c config) {
 	s.do((*site).repeat, rules...)
 
 	for _, d := range c.active() {
-		if d.remind == 0 || d.account != nil { // SyncBack holds a failure back while a person's resolve may be on its way
+		if !d.getsNewFaults() || d.account != nil { // SyncBack holds a failure back while a person's resolve may be on its way
 			continue
 		}
 		for _, a := range rules {
@@ -95,7 +109,7 @@ func (s *site) checkNewFault(c config, to destination, a *alert, first, second t
 		s.fail(a.name, "the rule of %s has failed after a pause, and %s was not told", a.name, to.host)
 	}
 	acknowledgedByPerson := a.now().ResolutionState == acknowledged && !c.ignoresAcknowledged(to)
-	staysQuiet := to.some() && (to.isChat() || acknowledgedByPerson)
+	staysQuiet := to.some() && (to.isChat() || to.remind == 0 || acknowledgedByPerson)
 	if staysQuiet && toldSince(second) {
 		s.fail(a.name, "the rule of %s keeps failing, and %s was told again", a.name, to.host)
 	}

@@ -2,6 +2,7 @@ package convergence
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,11 +11,7 @@ import (
 	"scomconnector/test/testmain"
 )
 
-const (
-	storyRemind = 10 * time.Minute
-	// storyPause is longer than the quiet interval of storyRemind.
-	storyPause = 12 * time.Minute
-)
+const storyRemind = 10 * time.Minute
 
 // failureStory runs a story at a destination with reminders, once for each value of crash. The story
 // calls maybeCrash where the leader's memory must not matter.
@@ -35,9 +32,11 @@ func failureStory(t *testing.T, kind *dialect, tell func(s *site, to destination
 
 func (s *site) failOnce(alerts ...*alert) { s.do((*site).repeat, alerts...) }
 
-// keepFailing lets the rules fail each minute.
-func (s *site) keepFailing(lasts time.Duration, alerts ...*alert) {
-	for end := time.Now().Add(lasts); time.Now().Before(end); s.pass(time.Minute - moment) {
+// keepFailing lets the rules fail without a quiet interval, for longer than one.
+func (s *site) keepFailing(alerts ...*alert) {
+	s.failOnce(alerts...)
+	for range 2 {
+		s.skipTime(40 * time.Minute)
 		s.failOnce(alerts...)
 	}
 }
@@ -66,15 +65,15 @@ func TestAnAcknowledgedRulePagesOnlyAfterAPause(t *testing.T) {
 		paged := s.delivered()
 		unpaged := s.raise(inState(selectedByAll, acknowledged))
 		s.do(setState(acknowledged), paged)
-		s.keepFailing(storyPause, paged, unpaged)
+		s.keepFailing(paged, unpaged)
 		maybeCrash()
-		s.keepFailing(2*time.Minute, paged, unpaged)
+		s.keepFailing(paged, unpaged)
 		s.expectRequests(to, paged, "trigger acknowledge")
 		s.expectRequests(to, unpaged, "")
 
-		s.pass(storyPause)
+		s.skipTime(quietTime)
 		maybeCrash()
-		s.keepFailing(storyPause, paged, unpaged)
+		s.keepFailing(paged, unpaged)
 		s.expectRequests(to, paged, "trigger acknowledge trigger")
 		s.expectRequests(to, unpaged, "trigger")
 	})
@@ -86,7 +85,7 @@ func TestOnlyARepeatCountsAcrossARestart(t *testing.T) {
 		adjustedStory(t, 1, kind, func(d *destination) { d.remind = storyRemind }, func(s *site, to destination) {
 			edited, fails := s.delivered(), s.delivered()
 			s.do(setState(acknowledged), edited)
-			s.pass(storyPause)
+			s.skipTime(quietTime)
 			s.do(setState(acknowledged), fails)
 			s.kill(s.nodes[0])
 			assign(s, edited)
@@ -106,7 +105,7 @@ func TestAWiderFilterPagesForNoOldFailureOfAnAcknowledgedAlert(t *testing.T) {
 	}
 	adjustedStory(t, 1, pagerDuty, adjust, func(s *site, to destination) {
 		a := s.raise(inState(aWarning, acknowledged))
-		s.pass(storyPause)
+		s.skipTime(quietTime)
 		s.failOnce(a)
 		s.edit(func(d *destination) { d.filter = notInMaintenance })
 		s.pass(time.Minute)
@@ -119,8 +118,8 @@ func TestThePreviewOfARemovedWindowCountsItsPostponedRepeats(t *testing.T) {
 	for dropsRules, want := range map[bool]int{false: 1, true: 0} {
 		adjustedStory(t, 1, pagerDuty, func(d *destination) { d.remind = storyRemind }, func(s *site, _ destination) {
 			fails, edited := s.delivered(), s.delivered()
+			s.skipTime(quietTime)
 			s.beginWindow(time.Hour, dropsRules)
-			s.pass(storyPause)
 			s.failOnce(fails)
 			s.do(assign, edited)
 			all, err := s.awaitWhole().api.Simulate(s.t.Context(), s.versions[0].text(), v1.SimulateQuery{})
@@ -138,10 +137,10 @@ func TestAChatHearsOfANewFaultAndGetsNoTimedReminder(t *testing.T) {
 		monitor := s.raiseMonitor()
 		rule, planned := s.delivered(), s.delivered()
 		s.do(setState(scheduled), planned)
-		s.keepFailing(storyPause, rule)
-		s.pass(storyPause)
+		s.keepFailing(rule)
+		s.skipTime(quietTime)
 		maybeCrash()
-		s.keepFailing(2*time.Minute, rule, planned, monitor)
+		s.keepFailing(rule, planned, monitor)
 		s.expect(to, rule, "open open")
 		s.expect(to, planned, "open")
 		s.expect(to, monitor, "open")
@@ -157,13 +156,12 @@ func TestAWindowForMonitorsLeavesRulesToTheirNextFailure(t *testing.T) {
 		paged, pagedAndAcknowledged := s.delivered(), s.delivered()
 		s.do(setState(acknowledged), pagedAndAcknowledged)
 		unpagedAndAcknowledged := s.raise(inState(selectedByAll, acknowledged))
-		end := s.beginWindow(15*time.Minute, true)
+		s.skipTime(quietTime)
+		end := s.beginWindow(5*time.Minute, true)
 		monitor := s.raiseMonitor()
 		unpaged := s.delivered()
 		rules := []*alert{paged, pagedAndAcknowledged, unpaged, unpagedAndAcknowledged}
 
-		// The new faults begin so late that the next failure follows no pause.
-		s.pass(time.Until(end) - 2*time.Minute)
 		s.failOnce(rules...)
 		s.expectHeldBack(1)
 		s.pass(time.Until(end) + moment)
@@ -233,20 +231,44 @@ func TestASlowQueryDropsNoFailureFromAfterTheMute(t *testing.T) {
 	})
 }
 
-func TestAnOperatorsMuteDropsANewFaultAndTheNextFailurePages(t *testing.T) {
+func TestAnOperatorsMutePostponesANewFault(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	failureStory(t, pagerDuty, func(s *site, to destination, maybeCrash func()) {
 		a := s.delivered()
 		s.do(setState(acknowledged), a)
-		s.pass(storyPause)
-		s.muteFor(time.Minute, onDB1)
+		s.skipTime(quietTime)
+		s.muteFor(3*time.Minute, onDB1)
 		s.failOnce(a)
-		s.expectHeldBack(0)
-		s.pass(time.Minute)
 		maybeCrash()
+		s.expectHeldBack(1)
 		s.expectRequests(to, a, "trigger acknowledge")
+		s.pass(3 * time.Minute)
 		s.failOnce(a)
 		s.expectRequests(to, a, "trigger acknowledge trigger")
+	})
+}
+
+func TestTheEndOfAMuteSkipsAScheduledAlert(t *testing.T) {
+	adjustedStory(t, 1, pagerDuty, withTypesDefaults, func(s *site, to destination) {
+		s.muteFor(2*time.Minute, onDB1)
+		planned, rises, assigned := s.raise(selectedByAll), s.raise(aWarning), s.raise(inState(selectedByAll, 248))
+		s.pass(moment)
+		s.do(setState(scheduled), planned, rises)
+		s.expectHeldBack(1)
+		s.pass(2 * time.Minute)
+		s.crashLeader()
+		s.expectRequests(to, assigned, "trigger")
+		s.expectRequests(to, planned, "")
+		s.expectRequests(to, rises, "")
+		trace, err := s.awaitWhole().api.Trace(s.t.Context(), v1.TraceQuery{Text: planned.id})
+		if s.must(err); len(trace.Alerts) != 1 || !strings.Contains(trace.Alerts[0].Why, "the end of a mute skips such an alert") {
+			t.Errorf("trace says %+v, want it to name the mute's rule", trace.Alerts)
+		}
+
+		s.do(toError, rises)
+		s.do(setState(0), planned)
+		s.expectRequests(to, planned, "trigger")
+		s.expectRequests(to, rises, "trigger")
 	})
 }
 
@@ -257,7 +279,7 @@ func TestAWindowCountsAndSendsOnlyTheRepeatsThatNobodyHasAcknowledged(t *testing
 		s.raiseMonitor()
 		s.pass(moment)
 		end := s.beginWindow(15*time.Minute, false)
-		s.pass(storyPause - time.Minute)
+		s.pass(storyRemind + time.Minute)
 		s.failOnce(fails, dealtWith, planned)
 		s.do(assign, edited)
 		s.expectHeldBack(4)

@@ -178,6 +178,15 @@ func (d difference) muted() bool {
 	return !d.confirmed()
 }
 
+// scheduledInMute reports whether a pager may skip the alert, because it was Scheduled during a mute.
+func (d difference) scheduledInMute() bool {
+	if !d.destination.isPager() || d.alert.now().ResolutionState != scheduled {
+		return false
+	}
+	first := slices.IndexFunc(d.alert.versions, func(v version) bool { return v.ResolutionState == scheduled })
+	return d.mayHaveBeenMuted(d.alert, d.destination.receiver, span{d.alert.versions[first].at, time.Now()})
+}
+
 // awaitMutes lets the last mute end.
 func (s *site) awaitMutes() {
 	for _, m := range s.mutings {

@@ -118,7 +118,7 @@ func TestAMuteFollowsARenameAndThePreviewLeavesOutItsAlerts(t *testing.T) {
 	})
 }
 
-func TestAMutePostponesOnlyAMonitorsReminder(t *testing.T) {
+func TestAMutePostponesReminders(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for _, crash := range []bool{false, true} {
 		adjust := func(d *destination) { d.remind = 10 * time.Minute }
@@ -140,7 +140,7 @@ func TestAMutePostponesOnlyAMonitorsReminder(t *testing.T) {
 			s.expectRequests(to, monitor, "trigger trigger")
 			s.pass(3 * time.Minute)
 			s.expectRequests(to, monitor, "trigger trigger")
-			s.expectRequests(to, rule, "trigger")
+			s.expectRequests(to, rule, "trigger trigger")
 		})
 	}
 }

@@ -42,7 +42,7 @@ func (s *site) planNews() {
 func (d difference) knownToPeople() bool {
 	unchanged := d.alert.versions[d.alert.index(d.alert.now().LastModified)]
 	older := d.destination.startNow && (d.datedBeforeStart(d.alert.versions[0]) || d.datedBeforeStart(unchanged))
-	return d.withheldAsAcknowledged() || older && !d.hasNews()
+	return d.withheldAsAcknowledged() || d.scheduledInMute() || older && !d.hasNews()
 }
 
 func (d difference) withheldAsAcknowledged() bool {

@@ -79,10 +79,10 @@ func (d difference) droppedInWindow() bool {
 	return false
 }
 
-// checkReminders ends some more alerts, and then lets two quiet intervals pass. Afterwards people must know of each lasting fault.
+// checkReminders ends some more alerts, and then lets two intervals pass. Afterwards people must know of each lasting fault.
 func (s *site) checkReminders() {
 	c, _ := s.shown()
-	if len(c.reminded()) == 0 {
+	if !slices.ContainsFunc(c.active(), destination.getsNewFaults) {
 		return
 	}
 	var interval time.Duration
@@ -92,7 +92,7 @@ func (s *site) checkReminders() {
 		}
 		interval = max(interval, d.remind, time.Duration(len(s.lastingFaults(c, d)))*reminderTime)
 	}
-	s.note("", "two quiet intervals of %v begin", interval)
+	s.note("", "two intervals of %v begin", interval)
 	s.pass(2 * interval)
 	if slices.ContainsFunc(s.alerts, (*alert).looksOlder) { // its reminders wait until that row is believed
 		s.pass(secondLook)
@@ -107,7 +107,11 @@ func (s *site) checkReminders() {
 				s.fail(a.name, "the monitor's alert %s has no open %s at %s after two intervals", a.name, d.item, d.host)
 			}
 		}
-		s.checkRulesRepeated(c, d)
+	}
+	for _, d := range c.active() {
+		if d.getsNewFaults() {
+			s.checkRulesRepeated(c, d)
+		}
 		if d.isChat() {
 			s.checkChatHeardOnlyOfRules(d)
 		}
@@ -178,7 +182,7 @@ func (d difference) maySendTwice(before, e event) bool {
 	return !d.confirmed() || rewound || merged || moved || strings.Contains(e.text, poison)
 }
 
-// mayLookRepeated is the one doubt: a new pipeline takes an unrecorded change of an alert with earlier repeats for another repeat.
+// mayLookRepeated is the one doubt: a new pipeline takes an unrecorded change by SCOM itself for another repeat.
 func (d difference) mayLookRepeated(before, e event) bool {
 	sent := d.alert.versions[max(d.alert.index(e.modified), 0)]
 	unsent := span{sent.at, e.at}

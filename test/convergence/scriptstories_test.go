@@ -125,7 +125,7 @@ func TestANewFaultPagesInEveryStateButScheduled(t *testing.T) {
 				s.do(byScript(state), byState[state])
 			}
 			movedOn := s.delivered()
-			s.pass(storyPause)
+			s.skipTime(quietTime)
 			failed := time.Now()
 			for _, a := range byState {
 				s.repeat(a)

@@ -28,7 +28,8 @@ func NewPager(t testing.TB) *Pager {
 	return &Pager{PagerDuty: pager, Entry: strings.Replace(entry, "{", fmt.Sprintf(`{"Url": "http://%s", `, ln.Addr()), 1)}
 }
 
-// EntryWithoutReminders returns Entry with RemindMinutes 0, so that a rule's repeat does not page.
+// EntryWithoutReminders returns Entry with RemindMinutes 0, so that a rule's repeat pages only after
+// the quiet interval.
 func (p *Pager) EntryWithoutReminders() string {
 	return strings.Replace(p.Entry, "{", `{"RemindMinutes": 0, `, 1)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/decide"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/testmain"
@@ -74,6 +75,34 @@ func TestTidyingUpAlertsOpensNothingAtAWebhookThatPeopleRead(t *testing.T) {
 
 		v.group.Repeat(v.raiseOlder())
 		v.wantEvents("a new failure of an older alert's rule", 1)
+	})
+}
+
+// skipQuietInterval advances only SCOM's clock, which is far cheaper than polling for so long.
+func (v *vendorSite) skipQuietInterval() {
+	v.group.StepClock(decide.QuietInterval)
+	v.pass(20 * time.Second)
+}
+
+func TestEveryPagerAndChatGetsARulesNewFaultWithoutReminders(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	withCloseURL := pastedRecipe(t, "jira")
+	createOnly := parseRecipes(t, "["+incidentTableEntry+"]")[0]
+	delete(withCloseURL, "RemindMinutes")
+	createOnly["Pages"] = true
+	atEachEntry(t, append(entriesThatShowEnds(t), withCloseURL, createOnly), func(v *vendorSite) {
+		rule := v.group.Raise(diskFull)
+		v.group.Raise(unhealthyMonitor())
+		v.wantEvents("a rule's and a monitor's alert", 2)
+		v.repeatAfter(time.Minute, rule)
+		v.wantEvents("an early repeat", 2)
+
+		v.skipQuietInterval()
+		v.group.Repeat(rule)
+		v.wantEvents("a new fault", 3)
+		if v.ntfy != nil && v.pages() != 3 {
+			v.t.Errorf("got %s, want three loud notifications", v.seen())
+		}
 	})
 }
 

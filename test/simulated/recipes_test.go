@@ -229,14 +229,14 @@ func TestAChatNamesEachChangeOfState(t *testing.T) {
 
 func TestAChatNamesARiseAndARulesNewFault_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
-	atEachEntry(t, []recipe{reminding(t, "google-chat", 2), reminding(t, "mattermost", 2)}, func(v *vendorSite) {
+	atEachEntry(t, []recipe{printedRecipe(t, "google-chat"), printedRecipe(t, "mattermost")}, func(v *vendorSite) {
 		warning := diskFull
 		warning.Severity = scomtest.Warning
 		id := v.group.Raise(warning)
 		v.sees("the raise", "New")
 		v.group.Update(id, "System", func(a *scomtest.Alert) { a.Severity = scomtest.Error })
 		v.sees("the rise", "New Escalated")
-		v.pass(3 * time.Minute)
+		v.skipQuietInterval()
 		v.group.Repeat(id)
 		v.sees("a repeat after a pause", "New Escalated Again")
 	})

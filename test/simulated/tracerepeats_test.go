@@ -68,16 +68,19 @@ func (v *vendorSite) expectUnsentRepeat(id, word, cause string, phrases ...strin
 }
 
 func TestTraceOfARepeatWithoutRemindMinutes(t *testing.T) {
-	for _, name := range []string{"pagerduty", "slack"} {
+	for name, cause := range map[string]string{
+		"pagerduty":  "the pause before it was too short",
+		"servicenow": "the destination had no reminders",
+	} {
 		t.Run(name, func(t *testing.T) {
 			withOnly(t, name, 0, "", func(v *vendorSite) {
 				id := v.group.Raise(diskFull)
 				v.repeatAfter(time.Minute, id)
-				v.expectUnsentRepeat(id, v1.WordDelivered, "the destination had no reminders", "set the destination's `RemindMinutes`")
+				v.expectUnsentRepeat(id, v1.WordDelivered, cause, "set the destination's `RemindMinutes`")
 
 				v.group.Update(id, onCall, func(a *scomtest.Alert) { a.Owner = onCall })
 				v.pass(20 * time.Second)
-				v.expectTrace(id, v1.WordDelivered, "had no reminders", "is not one that this destination's `Changes` selects")
+				v.expectTrace(id, v1.WordDelivered, cause, "is not one that this destination's `Changes` selects")
 			})
 		})
 	}
@@ -108,23 +111,24 @@ func TestTraceOfARepeatThatAPagerDoesNotNeed_Slow(t *testing.T) {
 		v.traceHas(id, "skipped as repeat 2: the rule kept failing")
 
 		v.setStateAndPoll(id, int(alert.StateAcknowledged))
-		v.repeatAfter(10*time.Minute, id)
-		v.expectUnsentRepeat(id, v1.WordDelivered, "the alert's state was Acknowledged, and the pause", "after a pause of 11 min", "set the alert to New")
+		v.repeatAfter(12*time.Minute, id)
+		v.expectUnsentRepeat(id, v1.WordDelivered, "the alert's state was Acknowledged, and the pause", "after a pause of 1 h 6 min", "set the alert to New")
 
 		v.setStateAndPoll(id, stateScheduled)
-		v.repeatAfter(12*time.Minute, id)
+		v.repeatAfter(time.Minute, id)
 		v.expectUnsentRepeat(id, v1.WordDelivered, "the state Scheduled stops reminders")
 	})
 }
 
 func TestTraceOfARepeatThatAChatDoesNotNeed_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
-	withOnly(t, "slack", 10, "", func(v *vendorSite) {
+	withOnly(t, "slack", 5, "", func(v *vendorSite) {
 		id := v.group.Raise(diskFull)
 		v.repeatAfter(6*time.Minute, id)
-		v.expectUnsentRepeat(id, v1.WordDelivered, "the pause before it was shorter than `RemindMinutes` plus a tenth", "lower `RemindMinutes`")
+		v.expectUnsentRepeat(id, v1.WordDelivered, "the pause before it was too short", "after a pause of 1 h 6 min")
 
-		v.repeatAfter(11*time.Minute, id)
+		v.skipQuietInterval()
+		v.repeatAfter(0, id)
 		v.expectTrace(id, v1.WordReminded)
 	})
 }
@@ -146,26 +150,21 @@ func TestTraceOfARepeatThatThePagerNoLongerSelects(t *testing.T) {
 	}
 }
 
-func TestTraceOfARepeatThatAnOperatorsMuteDrops_Slow(t *testing.T) {
+func TestTraceOfARepeatThatAnOperatorsMutePostpones_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withOnly(t, "pagerduty", 10, "", func(v *vendorSite) {
 		id := v.incident(diskFull)
 		mute := v.muteForMinutes(5, v1.MuteSelection{Host: "sql01"})
-		cause := "mute `" + mute.ID + "` dropped it"
 		v.repeatAfter(time.Minute, id)
-		v.expectUnsentRepeat(id, v1.WordDelivered, cause, "Only a failure after that is sent", "mute remove "+mute.ID)
+		v.expectUnsentRepeat(id, v1.WordDelivered, "mute `"+mute.ID+"` postponed it", "is sent when the mute ends", "mute remove "+mute.ID)
 
-		v.pass(6 * time.Minute)
-		v.expectUnsentRepeat(id, v1.WordDelivered, cause, "The mute ended at TT. The rule's next failure")
-
-		// Each poll shows the repeat again, because it stays out of the delivered map.
 		steps := v.trace("primary", id).Alerts[0].Steps
 		skips := slices.DeleteFunc(steps, func(s v1.TracedStep) bool { return !strings.HasPrefix(s.Text, "skipped") })
 		if len(skips) != 1 {
 			v.t.Errorf("got %+v, want the repeat recorded once", skips)
 		}
 
-		v.repeatAfter(0, id)
+		v.pass(5 * time.Minute)
 		v.expectTrace(id, v1.WordReminded)
 	})
 }
@@ -217,6 +216,7 @@ func TestTraceOfFailuresThatAWindowDrops_Slow(t *testing.T) {
 		}
 
 		v.pass(8 * time.Minute)
+		v.expectTrace(paged, v1.WordDelivered, "The mute ended at TT. The rule's next failure")
 		v.expectTrace(rule, "Dropped by mute", "It was held back by the weekly mute `window-1`", "when the rule fails again")
 		v.serves("primary", "/alerts", "Dropped by mute")
 		var history v1.History
@@ -252,12 +252,12 @@ func TestTraceOfAnAlertThatWasAcknowledgedBeforeItPaged_Slow(t *testing.T) {
 		v.group.SetState(rule, int(alert.StateAcknowledged), onCall)
 		v.group.SetState(monitor, int(alert.StateAcknowledged), onCall)
 		v.repeatAfter(time.Minute, rule)
-		v.expectTrace(rule, "Acknowledged", "or its rule fails again after a pause of 11 min")
+		v.expectTrace(rule, "Acknowledged", "or its rule fails again after a pause of 1 h 6 min")
 		v.expectTrace(monitor, "Acknowledged", "pages only when it becomes more severe or returns to New")
 
 		v.setStateAndPoll(rule, stateScheduled)
-		v.repeatAfter(12*time.Minute, rule)
-		v.expectTrace(rule, "Acknowledged", "While its state is Scheduled, the rule's failures do not page")
+		v.repeatAfter(time.Minute, rule)
+		v.expectTrace(rule, "Scheduled", "While its state is Scheduled, the rule's failures do not page")
 	})
 }
 
