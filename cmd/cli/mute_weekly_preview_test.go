@@ -29,8 +29,9 @@ func TestThePreviewOfSettingsShowsThePeriodsOfChangedWindows(t *testing.T) {
 
 		sundayPeriod = ", each week in the zone UTC:\n  Sun 02:00 to Sun 06:00 (4 h)\n"
 	)
-	endsWithAll := v1.AtEndAll.Effect() + "\n"
-	endsWithMonitors := human.Wrap(v1.AtEndMonitors.Effect(), 0, helpWidth) + "\n"
+	wrapped := func(text string) string { return human.Wrap(text, 0, helpWidth) + "\n" }
+	endsWithAll := wrapped(v1.AtEndAll.Effect())
+	endsWithMonitors := wrapped(v1.AtEndMonitors.Effect())
 	preview := func(_ context.Context, o v1.MuteOrder) (v1.MutePreview, error) {
 		p := v1.MutePreview{Mute: v1.Mute{MuteSelection: o.MuteSelection}, HostListed: o.Host == "sql07"}
 		if o.Host == "sql07" && o.Object == "" {
@@ -67,7 +68,8 @@ func TestThePreviewOfSettingsShowsThePeriodsOfChangedWindows(t *testing.T) {
 		{
 			name: "a window that joins another", inUse: kept, next: kept + saturday + `"Host": "SQL07", "AtEnd": "monitors"}`,
 			want: "2 windows mute alerts on sql07, each week in the zone UTC:\n  Sat 18:00 to Sun 06:00 (12 h)\n" +
-				v1.AtEndAll.Effect() + " But a rule\nthat fails during Sat 18:00-02:00 pages only at its next failure.\nIt matches 1 open alert.\n",
+				wrapped(v1.AtEndAll.Effect()+" But a rule that fails during Sat 18:00-02:00 pages only at its next failure.") +
+				"It matches 1 open alert.\n",
 		},
 		{
 			name: "a removal", inUse: kept + saturday + `"Host": "sql07"}`, next: kept,
