@@ -23,7 +23,7 @@ type failures struct {
 	faultBack  bool         // an Acknowledged alert has had a new fault that must page
 	dropped    bool         // a mute has dropped the last failure
 	droppedAt  alert.Severity
-	unreported bool // a mute has covered a repeat of a sent alert, and no reminder has followed
+	unreported bool // a mute or the state has withheld a sent alert's repeat, and no reminder has followed
 	postponed  bool // a new fault of a sent alert must page when the mute ends
 }
 
@@ -44,7 +44,8 @@ func (s *site) noteFailure(w *world) {
 	dropping := s.isDropping(w)
 
 	wasSent := w.open || w.queued > 0
-	isCovered := w.muted || dropping
+	isStoppedByState := w.isNewFault && w.state == alert.StateResolved
+	isCovered := w.muted || dropping || isStoppedByState
 	if s.tracksFaults() && repeated && wasSent && isCovered {
 		w.unreported = true
 	}
