@@ -116,7 +116,7 @@ func renewStormPicture(b *browser.Browser, receivingURL string) {
 	rig.Await(b.T, "PagerDuty and Slack show a summary", 3*time.Minute, func() bool {
 		b.LoadOn(receivingURL, browser.Laptop)
 		return !slices.ContainsFunc([]string{"#pagerduty", "#slack"}, func(column string) bool {
-			return !strings.Contains(strings.Join(b.Texts(column), ""), "or more other objects")
+			return !strings.Contains(strings.Join(b.Texts(column), ""), "on 15 objects")
 		})
 	})
 	b.Screenshot(filepath.Join(*readmePictures, "storm.png"), browser.Laptop.Width, 400)

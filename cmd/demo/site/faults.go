@@ -43,20 +43,20 @@ var allFaults = slices.Concat(InitialFaults, []Fault{
 	lowDiskSpace("dc01", "C:", scomtest.Warning, 7),
 })
 
-// branchServers is more than twice the default of SummariseAfter, so that the summary lasts.
+// branchServers is more than twice the default of SummariseAfter, so that the summary is the larger part.
 const branchServers = 25
 
-// stormFaults returns the faults of a branch office whose switch has failed.
-func stormFaults() (faults []Fault) {
+// stormFaults returns one fault for each server of a branch office whose switch has failed.
+func stormFaults(fault func(host string) Fault) (faults []Fault) {
 	for i := range branchServers {
-		faults = append(faults, deadServer(fmt.Sprintf("branch%02d", i+1)))
+		faults = append(faults, fault(fmt.Sprintf("branch%02d", i+1)))
 	}
 	return faults
 }
 
 // Servers returns the full names of the site's servers, sorted.
 func Servers() []string {
-	names := lists.Map(slices.Concat(allFaults, stormFaults()), func(f Fault) string { return f.server })
+	names := lists.Map(slices.Concat(allFaults, stormFaults(deadServer)), func(f Fault) string { return f.server })
 	slices.Sort(names)
 	return slices.Compact(names)
 }
@@ -91,6 +91,16 @@ func deadServer(host string) Fault {
 	f.alert.ObjectPath = alert.WatchersPath
 	f.alert.PrincipalName = ""
 	f.alert.Description = "The server sends no heartbeat, and does not answer a ping."
+	return f
+}
+
+// silentAgent returns the fault that SCOM reports first when a server dies.
+func silentAgent(host string) Fault {
+	f := deadServer(host)
+	f.rule = newMonitor("Health Service Heartbeat Failure", "Health Service Watcher", "Check the server and its agent.")
+	f.alert.Name = "" // the monitor names it
+	f.alert = f.rule.Alert(f.alert)
+	f.alert.Description = "The agent has stopped sending heartbeats."
 	return f
 }
 

@@ -24,6 +24,8 @@ const (
 	// The storm begins when a visitor has had time to read the first alerts.
 	stormDelay  = time.Minute
 	stormLength = 5 * time.Minute
+	// pingDelay is how long after a dead server's first alert SCOM raises the second.
+	pingDelay = 20 * time.Second
 )
 
 // Site simulates a few servers that one SCOM management group monitors. It is not safe for
@@ -77,7 +79,15 @@ func (s *Site) RunStorm(ctx context.Context) {
 	if !retry.Sleep(ctx, stormDelay) {
 		return
 	}
-	ids := lists.Map(stormFaults(), func(f Fault) string { return s.group.Raise(f.alert) })
+	raise := func(f Fault) string {
+		s.group.SetRule(f.rule)
+		return s.group.Raise(f.alert)
+	}
+	ids := lists.Map(stormFaults(silentAgent), raise)
+	if !retry.Sleep(ctx, pingDelay) {
+		return
+	}
+	ids = append(ids, lists.Map(stormFaults(deadServer), raise)...)
 	if !retry.Sleep(ctx, stormLength) {
 		return
 	}

@@ -3,6 +3,7 @@ package site_test
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -52,12 +53,12 @@ func TestTheStormComesOnceAndEnds(t *testing.T) {
 
 		alerts := group.Snapshot()
 		for _, a := range alerts {
-			if a.Name != alerts[0].Name || a.ResolutionState != scomtest.Closed || !slices.Contains(site.Servers(), a.ObjectDisplayName) {
-				t.Errorf("want a closed alert of one name on a server of the site, got %+v", a)
+			if !strings.HasPrefix(a.ObjectDisplayName, "branch") || a.ResolutionState != scomtest.Closed || !slices.Contains(site.Servers(), a.ObjectDisplayName) {
+				t.Errorf("want a closed alert on a branch server of the site, got %+v", a)
 			}
 		}
-		if len(alerts) != 25 {
-			t.Errorf("the demo announces 25 alerts, and raises %d", len(alerts))
+		if len(alerts) != 2*25 {
+			t.Errorf("the demo announces 25 dead servers, and raises %d alerts", len(alerts))
 		}
 	})
 }
