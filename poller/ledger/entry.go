@@ -101,7 +101,8 @@ type Baseline struct {
 	// independent of Kind, which is BaselineVoid if the alert has no other reason for a baseline.
 	HeldBy alert.SummaryNumber
 	// RepeatedAt is when the rule last failed, which starts its quiet interval (see
-	// decide.QuietInterval). Zero stands for the time at which the alert was raised.
+	// decide.QuietInterval). Zero stands for the time at which the alert was raised. With
+	// HeldByFirstAlert, it is when the first alert has ended, or zero.
 	RepeatedAt alert.Millis
 	// ExpiresAt is when the baseline is forgotten. It is moved on while SCOM returns the alert.
 	ExpiresAt alert.Millis

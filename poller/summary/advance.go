@@ -143,7 +143,7 @@ func (t *Tracker) pagesAtEnd(s *Summary) int {
 // AlertsToRead yields the held alerts that must be read again, because no poll returns an unchanged alert.
 // It yields an alert that is to be sent at each call, until its row is decided.
 func (t *Tracker) AlertsToRead(now alert.Millis) iter.Seq[alert.ID] {
-	ids := t.deadServers.uncovered(now)
+	ids := t.advanceDeadServers(now)
 	for _, s := range t.summaries {
 		// No poll shows that maintenance mode has begun. After an hour, the reconciles are soon enough.
 		isStale := !s.IsBatch() && isWithin(s.WaitsUntil, now, time.Hour) && !isWithin(s.readAt, now, stormCalm)

@@ -15,9 +15,7 @@ import (
 )
 
 const (
-	start     = alert.Millis(1_800_000_000_000)
-	heartbeat = "Health Service Heartbeat Failure"
-	noPing    = "Failed to Connect to Computer"
+	start = alert.Millis(1_800_000_000_000)
 
 	second, minute, hour = time.Second, time.Minute, time.Hour
 )
@@ -106,13 +104,13 @@ func TestNotifications(t *testing.T) {
 		"flaps, and stays":           {none.repeated(5, 1, minute, second).add("Down", 1, 1, 5*minute, 0), 0, 5},
 		"flapping after a storm":     {none.add("Down", 1, 15, -10*minute, minute).repeated(40, 1, 150*second, minute), 0, 14},
 
-		"a dead server":                  {none.add(heartbeat, 1, 1, 0, hour).add(noPing, 1, 1, 20*second, hour+minute), 0, 1},
-		"its alerts in the other order":  {none.add(noPing, 1, 1, 0, 0).add(heartbeat, 1, 1, second, 0), 0, 1},
-		"300 dead servers":               {none.add(heartbeat, 1, 300, 0, hour).add(noPing, 1, 300, 20*second, hour), 0, 11},
-		"two servers with one alert":     {none.add(heartbeat, 1, 1, 0, 0).add(noPing, 2, 2, second, 0), 0, 2},
-		"a stopped agent, and its death": {none.add(heartbeat, 1, 1, 0, 0).add(noPing, 1, 1, 6*minute, 0), 0, 2},
-		"the second outlasts the first":  {none.add(heartbeat, 1, 1, 0, hour).add(noPing, 1, 1, second, hour+6*minute), 0, 2},
-		"the first is only a Warning":    {none.add(heartbeat, 1, 1, 0, 0).with(asWarning).add(noPing, 1, 1, second, 0), 0, 2},
+		"a dead server":                  {none.add(heartbeatAlert, 1, 1, 0, hour).add(pingAlert, 1, 1, 20*second, hour+minute), 0, 1},
+		"its alerts in the other order":  {none.add(pingAlert, 1, 1, 0, 0).add(heartbeatAlert, 1, 1, second, 0), 0, 1},
+		"300 dead servers":               {none.add(heartbeatAlert, 1, 300, 0, hour).add(pingAlert, 1, 300, 20*second, hour), 0, 11},
+		"two servers with one alert":     {none.add(heartbeatAlert, 1, 1, 0, 0).add(pingAlert, 2, 2, second, 0), 0, 2},
+		"a stopped agent, and its death": {none.add(heartbeatAlert, 1, 1, 0, 0).add(pingAlert, 1, 1, 6*minute, 0), 0, 2},
+		"the second outlasts the first":  {none.add(heartbeatAlert, 1, 1, 0, hour).add(pingAlert, 1, 1, second, hour+6*minute), 0, 2},
+		"the first is only a Warning":    {none.add(heartbeatAlert, 1, 1, 0, 0).with(asWarning).add(pingAlert, 1, 1, second, 0), 0, 2},
 	} {
 		if got := CountNotifications(test.alerts, 10, test.hold); got != test.want {
 			t.Errorf("%s: %d notifications, want %d", name, got, test.want)

@@ -137,9 +137,9 @@ func TestADeadServerIsOnePageInEveryLanguage(t *testing.T) {
 
 		v.closeAll([]string{closed})
 		v.wantIncidents("while the second alert may still close", 4*time.Minute, 4, 3)
-		v.change("primary", `"Name":"pagerduty"`, `"Name":"pagerduty","Alarms":false`) // restarts no timer
-		v.group.Delete(vanished)
+		v.crashAndStart("primary") // restarts no timer
 		v.wantIncidents("when it has outlasted the first", 70*time.Second, 5, 4)
+		v.group.Delete(vanished)
 		v.muteForMinutes(1, v1.MuteSelection{Host: "other"}) // its end starts a reconcile
 		v.wantIncidents("after a first alert has vanished", 7*time.Minute, 6, 5)
 	})
@@ -205,6 +205,18 @@ func TestAQueuedSummaryIsWithdrawnWithItsAlerts_Slow(t *testing.T) {
 		v.pass(10 * time.Second)
 		v.server.SetFaults(publishertest.Faults{})
 		v.wantIncidents("after the outage", 10*time.Minute, 0, 0)
+	})
+}
+
+func TestTheEndOfAMuteIsOneStormOfDeadServers(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
+		v.muteForMinutes(1, v1.MuteSelection{Host: "srv*"})
+		v.raiseStorm(30)
+		v.raiseStorm(31, func(a *scomtest.Alert) { a.Name = "Failed to Connect to Computer" })
+		v.wantIncidents("after the mute", 2*time.Minute, 12, 12)
+		v.incidentTitled(heartbeatName + " on 20 objects")
+		v.incidentTitled("Failed to Connect to Computer on srv030.contoso.com")
 	})
 }
 

@@ -103,7 +103,7 @@ func (s *alertTrace) describeStep(e *record.Entry) string {
 		return "on hold until " + s.formatTime(holdEnd(e))
 	case alert.OutcomeSummarised:
 		if isFirstAlert(e.Detail) {
-			return "held back: its server's first alert stands for it"
+			return "held back: a dead server's first alert stands for its second"
 		}
 		return "held back: the summary " + v1.OneLine(e.Detail) + " stands for it"
 	case alert.OutcomeMuted:

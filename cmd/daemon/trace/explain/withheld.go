@@ -6,10 +6,10 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/ledger"
 	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/lists"
+	"scomconnector/poller/ledger"
 )
 
 // describeOlderAlertRule states when people are sent an alert from before the destination's first start.
