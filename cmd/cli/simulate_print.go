@@ -114,6 +114,10 @@ func printEffects(t terminal, s v1.Simulation) {
 			fmt.Fprintf(t.out, " Reminders follow for %s of monitors. Each notifies people unless its incident is open.",
 				formatOpenAlerts(effect.Reminded))
 		}
+		if effect.Kept > 0 {
+			fmt.Fprintf(t.out, " It keeps the reminders of %s that it no longer selects, until another pager has %s.",
+				formatOpenAlerts(effect.Kept), human.Plural(effect.Kept, "it", "them"))
+		}
 		if effect.Outdated > 0 {
 			fmt.Fprintf(t.out,
 				" The event of %s changes, but is not sent again until you run: scomconnector send --open --destination %s",
@@ -224,7 +228,7 @@ func printDestinations(
 }
 
 func affectsOpenAlerts(e *v1.SimulatedEffect) bool {
-	return e != nil && e.Opened+e.Outdated+e.Reminded+e.Muted+e.Summarised > 0
+	return e != nil && e.Opened+e.Outdated+e.Reminded+e.Kept+e.Muted+e.Summarised > 0
 }
 
 func printCounts(t terminal, total int, d *v1.SimulatedDestination, settingsName string) {

@@ -148,6 +148,7 @@ func TestWhichRowsMayBeReminders(t *testing.T) {
 		r.RemindInterval = 0
 	}
 	ofRule := func(r *row) { r.alert.IsMonitorAlert = false }
+	moved := func(r *row) { r.Filter = movedAway{} }
 	type edits []func(*row)
 	for name, c := range map[string]struct {
 		edits edits
@@ -171,6 +172,11 @@ func TestWhichRowsMayBeReminders(t *testing.T) {
 		"in maintenance":               {edits{func(r *row) { r.alert.InMaintenance = true }}, false},
 		"filtered out":                 {edits{func(r *row) { r.alert.Name = "excluded" }}, false},
 		"outside the groups":           {edits{func(r *row) { r.known.MayBeOutsideGroups = true }}, false},
+		"moved to another pager":       {edits{moved}, true},
+		"moved, and in maintenance":    {edits{moved, func(r *row) { r.alert.InMaintenance = true }}, false},
+		"moved, and not at a pager":    {edits{moved, noPager}, false},
+		"a rule's, moved":              {edits{moved, ofRule}, false},
+		"the same, Acknowledged":       {edits{moved, ofRule, acknowledged}, true},
 		"never sent":                   {edits{func(r *row) { r.known = Known{} }}, false},
 		"parked":                       {edits{func(r *row) { r.known.Parked = true }}, false},
 		"a change that is sent anyway": {edits{allChanges}, false},
@@ -194,3 +200,9 @@ func TestWhichRowsMayBeReminders(t *testing.T) {
 		}
 	}
 }
+
+// movedAway is the Filter of a pager whose alerts have all moved to a pager that lacks them.
+type movedAway struct{}
+
+func (movedAway) Wants(*alert.Alert) bool          { return false }
+func (movedAway) AwaitsHandover(*alert.Alert) bool { return true }

@@ -76,6 +76,7 @@
 //
 // Each tenth seed also has a history of teams with a catch-all (teams_test.go). Through outages, mutes,
 // renames and failovers, an alert must page the teams that select it, or else only the catch-all.
+// After a split of the teams, each lasting fault must page its new pager, or else its previous one.
 //
 // # Checks at the end
 //

@@ -346,6 +346,45 @@ func TestARuleThatFailsAgainPagesTheCatchAllOnceItsTeamNoLongerSelectsIt_Slow(t 
 	})
 }
 
+func TestAMonitorsAlertKeepsItsRemindersAtItsTeamUntilAnotherPagerHasIt_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	withTeams(t, site{}, func(s *teamSite) {
+		s.change("primary", `"Computers": ["web*", "iis*"]`, `"RemindMinutes": 2, "Computers": ["web*", "iis*"]`,
+			`"Filter": "severity != 'Information'"`, `"Computers": ["dc*"]`)
+		id := s.group.Raise(scomtest.Alert{Name: "Site is down", Severity: scomtest.Error, PrincipalName: "web01.contoso.corp", IsMonitorAlert: true})
+		s.wanted[id] = []string{"web"}
+		s.expectPages("at first")
+		resolveAndExpect := func(when string, pagers ...string) {
+			s.t.Helper()
+			for _, incident := range s.pagers["web"].Incidents() {
+				s.pagers["web"].Resolve(incident.Key, onCall)
+			}
+			s.pass(time.Minute)
+			s.wanted[id] = pagers
+			s.expectPages(when)
+		}
+
+		s.change("primary", `"web*", "iis*"`, `"iis*"`)
+		resolveAndExpect("while no pager selects it", "web")
+
+		const newTeam = `{"Name": "app", "Type": "pagerduty", "Url": "http://dba:80", "RoutingKey": "file:key", "Computers": ["web*"]},`
+		edit := []string{`"Destinations": [`, `"Destinations": [` + newTeam}
+		preview := s.simulated(edit...).Destinations
+		if got := preview[len(preview)-1].Effect; got == nil || *got != (v1.SimulatedEffect{Pager: true, Kept: 1}) {
+			s.t.Errorf("the preview for the previous team is %+v, want one alert that it keeps", got)
+		}
+		s.change("primary", edit...)
+		s.wanted[id] = []string{"web", "web"}
+		s.pass(time.Minute)
+		s.expectPages("after a new team has skipped it")
+
+		if _, err := s.operator("primary").Send(s.t.Context(), v1.SendOrder{Alert: id, Destination: "app"}); err != nil {
+			s.t.Fatal(err)
+		}
+		resolveAndExpect("once the new team has it", "dba", "web", "web")
+	})
+}
+
 func TestNoPagerIsMarkedBesideAQuietGroupAndALaterCatchAll_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withTeams(t, site{}, func(s *teamSite) {

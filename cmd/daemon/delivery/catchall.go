@@ -31,22 +31,27 @@ type pipelineLedger struct {
 	sendsSkipped bool
 }
 
+func newPipelineLedger(cfg *settings.Cluster, d settings.Destination, origins settings.Origins) pipelineLedger {
+	policy := cfg.SendPolicy(d)
+	return pipelineLedger{
+		name:         d.Pipeline(),
+		origin:       origins.ByPipeline[d.Pipeline()].Pipeline,
+		lifeCycle:    d.LifeCycle(),
+		startsNow:    policy.FirstStart == "now",
+		sendsSkipped: policy.SendSkipped,
+	}
+}
+
 // NewTeamLedgers returns the ledgers of the teams that the catch-all names.
 func NewTeamLedgers(st *state.State, cfg *settings.Cluster, catchAll settings.Destination, origins settings.Origins) *TeamLedgers {
-	ledgerOf := func(d settings.Destination) pipelineLedger {
-		policy := cfg.SendPolicy(d)
-		return pipelineLedger{
-			name:         d.Pipeline(),
-			origin:       origins.ByPipeline[d.Pipeline()].Pipeline,
-			lifeCycle:    d.LifeCycle(),
-			startsNow:    policy.FirstStart == "now",
-			sendsSkipped: policy.SendSkipped,
-		}
+	l := &TeamLedgers{
+		state:     st,
+		catchAll:  newPipelineLedger(cfg, catchAll, origins),
+		teams:     map[string]pipelineLedger{},
+		createdAt: alert.MillisOf(time.Now()),
 	}
-
-	l := &TeamLedgers{state: st, catchAll: ledgerOf(catchAll), teams: map[string]pipelineLedger{}, createdAt: alert.MillisOf(time.Now())}
 	for _, d := range catchAll.Unless {
-		l.teams[d.Name] = ledgerOf(d)
+		l.teams[d.Name] = newPipelineLedger(cfg, d, origins)
 	}
 	return l
 }
@@ -55,7 +60,7 @@ func NewTeamLedgers(st *state.State, cfg *settings.Cluster, catchAll settings.De
 // such change, because a team is told of that only while it selects the alert.
 func (l *TeamLedgers) Keeps(name string, a *alert.Alert) bool {
 	team := l.teams[name]
-	last := l.entry(team, a.ID).Last
+	last := team.entry(l.state, a.ID).Last
 
 	isOpenAgain := a.FailedSinceResolved || alert.MillisOf(a.LastModified) > last.LastModified
 	wasReopened := team.lifeCycle.IsEndState(last.State) && !team.lifeCycle.IsEndState(a.ResolutionState) && isOpenAgain
@@ -69,7 +74,7 @@ func (l *TeamLedgers) Keeps(name string, a *alert.Alert) bool {
 // summary has held it back there, a new team would otherwise take it from the only pager that sends it.
 func (l *TeamLedgers) Skips(name string, a *alert.Alert) bool {
 	team := l.teams[name]
-	entry := l.entry(team, a.ID)
+	entry := team.entry(l.state, a.ID)
 	if team.sendsSkipped || entry.Last.Exists() {
 		return false
 	}
@@ -81,12 +86,12 @@ func (l *TeamLedgers) Skips(name string, a *alert.Alert) bool {
 
 // entry returns the pipeline's entry of an alert. A renamed pipeline's entries keep the old name until
 // the old pipeline has stopped. In this order, they are found even if they move between the two reads.
-func (l *TeamLedgers) entry(p pipelineLedger, id alert.ID) (entry ledger.Entry) {
+func (p pipelineLedger) entry(st *state.State, id alert.ID) (entry ledger.Entry) {
 	if p.origin != p.name {
-		entry = l.state.Entry(p.origin, id)
+		entry = st.Entry(p.origin, id)
 	}
-	if p.origin == p.name || l.state.HasStarted(p.name) {
-		entry = l.state.Entry(p.name, id)
+	if p.origin == p.name || st.HasStarted(p.name) {
+		entry = st.Entry(p.name, id)
 	}
 	return entry
 }

@@ -25,6 +25,7 @@ type pipelineEncoder struct {
 	// earlyNormaliser is compiled at the start, when the management group's name may be unknown. It
 	// never encodes alerts.
 	earlyNormaliser *normalise.Normaliser
+	handovers       func() *Handovers
 
 	alertNormaliser atomic.Pointer[normalise.Normaliser] // nil until the management group's name is known
 
@@ -61,7 +62,8 @@ func (c *clientSet) newEncoder(r *Runner, term cluster.Term, spec *pipelineSpec)
 		agreeOnGroup: func(ctx context.Context) (string, error) {
 			return c.agreeOnManagementGroup(ctx, term.Propose, r.state)
 		},
-		compile: compile,
+		compile:   compile,
+		handovers: r.currentHandovers(spec.destination),
 	}, nil
 }
 
@@ -104,6 +106,9 @@ func (e *pipelineEncoder) Wants(a *alert.Alert) bool {
 	normaliser := e.alertNormaliser.Load()
 	return normaliser == nil || normaliser.Wants(a)
 }
+
+// AwaitsHandover implements decide.Handovers.
+func (e *pipelineEncoder) AwaitsHandover(a *alert.Alert) bool { return e.handovers().AwaitsHandover(a) }
 
 // Append appends the alert's event, as JSON, to dst.
 func (e *pipelineEncoder) Append(dst []byte, a *alert.Alert) ([]byte, error) {

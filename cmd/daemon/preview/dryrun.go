@@ -33,10 +33,12 @@ type DryRun struct {
 	tried                  *settings.Cluster // the proposed settings
 	origins                settings.Origins  // for each tried destination, the existing pipeline that it would continue
 	state                  *state.State      // the replicated state; nil outside a node
-	triedMutes             *mute.List        // the mutes with the tried settings; nil outside a node
-	mutesInUse             *mute.List        // the mutes with the settings in use; nil outside a node
-	triedVersion           uint64            // the version number that the tried settings would get: the version in use plus one
-	groupInUse, triedGroup string            // the name of SCOM's management group with the current and the tried settings
+	history                settings.History  // the versions of the settings, with the tried ones as the newest; nil outside a node
+	historyInUse           settings.History
+	triedMutes             *mute.List // the mutes with the tried settings; nil outside a node
+	mutesInUse             *mute.List // the mutes with the settings in use; nil outside a node
+	triedVersion           uint64     // the version number that the tried settings would get: the version in use plus one
+	groupInUse, triedGroup string     // the name of SCOM's management group with the current and the tried settings
 
 	filterResults normalise.SharedResults // of all encoders of the run
 	groups        groupIndex              // see readGroups

@@ -4,13 +4,16 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"sync"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/delivery"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/pipeline"
+	"scomconnector/publisher/normalise"
 )
 
 // effectCounter counts what would happen at once to the open alerts of one destination if the tried
@@ -26,6 +29,10 @@ type effectCounter struct {
 	resendsAll         bool     // the destination is sent all its open alerts: periodically, or because it has a new receiver
 	lacksAllAlerts     bool     // the destination has lost its open alerts, or never had them
 	missedStateChanges bool     // the settings in use do not send changes of the resolution state, but the tried ones do
+
+	// countsOnlyKept is set for a pager whose own settings stay the same. Its alerts may still move
+	// to another pager.
+	countsOnlyKept bool
 
 	groupsInUse  []string
 	shortensHold bool // the tried settings shorten HoldSeconds, the time for which a new alert waits before it is sent
@@ -48,11 +55,39 @@ func (r *DryRun) affects(d settings.Destination, from settings.Origin) bool {
 			delivery.EventConfig(r.node, from.LastSettings, r.groupInUse, old, 0))
 }
 
+// changesPagers reports whether the tried settings change which pagers there are, or what they select.
+func (r *DryRun) changesPagers() bool {
+	selections := func(cfg *settings.Cluster) []string {
+		pagers := lists.Filter(cfg.AlertPipelines(), func(d settings.Destination) bool { return d.LifeCycle().IsPager() })
+		return lists.Map(pagers, settings.Destination.SelectionText)
+	}
+	return !slices.Equal(selections(r.inUse), selections(r.tried))
+}
+
+// encoderWithHandovers lets a forecast see the other pagers, as a running pipeline does.
+type encoderWithHandovers struct {
+	*normalise.Normaliser
+	handovers func() *delivery.Handovers
+}
+
+func (e encoderWithHandovers) AwaitsHandover(a *alert.Alert) bool {
+	return e.handovers().AwaitsHandover(a)
+}
+
+func (r *DryRun) withHandovers(n *normalise.Normaliser, history settings.History, d settings.Destination) pipeline.Encoder {
+	handovers := func() *delivery.Handovers { return delivery.NewHandovers(r.state, history, d, r.triedGroup) }
+	return encoderWithHandovers{Normaliser: n, handovers: sync.OnceValue(handovers)}
+}
+
 // newEffectCounter returns a counter for the destination. It returns nil if the destination is not
 // affected, or if its alerts cannot be counted. It can return both a counter and a warning.
 func (r *DryRun) newEffectCounter(d settings.Destination) (e *effectCounter, warning error) {
 	from := r.origins.ByPipeline[d.Pipeline()]
-	if r.state == nil || !r.tried.IsActiveAlertPolling || !r.affects(d, from) {
+	if r.state == nil || !r.tried.IsActiveAlertPolling {
+		return nil, nil
+	}
+	isAffected := r.affects(d, from)
+	if !isAffected && (!d.LifeCycle().IsPager() || !r.changesPagers() || r.groups.fault(d.Groups) != nil) {
 		return nil, nil
 	}
 	t, err := r.newTrial(d, from)
@@ -68,12 +103,13 @@ func (r *DryRun) newEffectCounter(d settings.Destination) (e *effectCounter, war
 	mutes := r.triedMutes.ForDestination(d.Name, r.triedVersion)
 	moves := d.DropsDuplicates() && !d.SameReceiver(from.Destination)
 	e = &effectCounter{
-		forecast:    delivery.NewForecast(r.state, from.Pipeline, cfg, t.proposed, mutes),
+		forecast:    delivery.NewForecast(r.state, from.Pipeline, cfg, r.withHandovers(t.proposed, r.history, d), mutes),
 		trial:       t,
 		groups:      d.Groups,
 		groupsInUse: from.Destination.Groups,
 		resendsAll:  cfg.LifeCycle.NeedsRefresh || moves,
 	}
+	e.countsOnlyKept = !isAffected
 	e.Pager = d.LifeCycle().IsPager()
 	e.lacksAllAlerts = isReceiverUnserved(d, from)
 	if from.LastSettings != nil {
@@ -87,8 +123,12 @@ func (r *DryRun) newEffectCounter(d settings.Destination) (e *effectCounter, war
 		t.current.UseTeamLedgers(delivery.NewTeamLedgers(r.state, from.LastSettings, from.Destination, settings.Origins{}))
 		cfgInUse := delivery.PipelineConfig(from.LastSettings, from.Destination, 0)
 		mutesInUse := r.mutesInUse.ForDestination(from.Destination.Name, r.triedVersion-1)
-		e.forecastInUse = delivery.NewForecast(r.state, from.Pipeline, cfgInUse, t.current, mutesInUse)
+		encoderInUse := r.withHandovers(t.current, r.historyInUse, from.Destination)
+		e.forecastInUse = delivery.NewForecast(r.state, from.Pipeline, cfgInUse, encoderInUse, mutesInUse)
 		e.shortensHold = cfg.Hold < cfgInUse.Hold
+	}
+	if !isAffected {
+		return e, nil
 	}
 	return e, r.groups.gap(d.Groups)
 }
@@ -115,6 +155,15 @@ func (e *effectCounter) isSummarisedAnyway(a *alert.Alert) bool {
 	return e.forecastInUse != nil && e.forecastInUse.Predict(a, e.wasInGroups(a)).Summarised
 }
 
+// beginsToKeep reports whether the tried settings leave the destination the reminders of an alert
+// that it does not select, and the settings in use do not.
+func (e *effectCounter) beginsToKeep(a *alert.Alert, inGroups bool) bool {
+	keeps := func(forecast *pipeline.Forecast, n *normalise.Normaliser, inGroups bool) bool {
+		return forecast != nil && forecast.Reminds(a, inGroups) && (!inGroups || !n.Wants(a))
+	}
+	return keeps(e.forecast, e.trial.proposed, inGroups) && !keeps(e.forecastInUse, e.trial.current, e.wasInGroups(a))
+}
+
 // add counts the effect of the tried settings on one alert.
 func (e *effectCounter) add(a *alert.Alert) {
 	inGroups := a.Groups.IsSelectedBy(e.groups)
@@ -124,6 +173,9 @@ func (e *effectCounter) add(a *alert.Alert) {
 	repeated := prediction.Open && e.resendsAll
 	repeatIsNew := repeated && (e.lacksAllAlerts || e.trial.ChangesEvent(a))
 	switch {
+	case prediction.Open && !prediction.WouldSend && !repeatIsNew && e.beginsToKeep(a, inGroups):
+		e.Kept++
+	case e.countsOnlyKept:
 	case prediction.Muted:
 		e.Muted++
 	case prediction.Summarised:

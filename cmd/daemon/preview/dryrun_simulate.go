@@ -51,6 +51,8 @@ func Simulate(ctx context.Context, leader Leader, text []byte, query v1.Simulate
 		tried:        cfg,
 		origins:      session.Settings.OriginsOf(cfg),
 		state:        session.State,
+		history:      history,
+		historyInUse: session.Settings.History(),
 		triedGroup:   cmp.Or(cfg.ManagementGroup, group),
 		triedMutes:   mute.NewList(session.State.Mutes(), history),
 		triedVersion: history[0].Number,
@@ -151,8 +153,8 @@ func (r *DryRun) Simulate(ctx context.Context, query v1.SimulateQuery) (v1.Simul
 		result.Message = examples[i].Message()
 		_, known := r.origins.ByPipeline[d.Pipeline()]
 		result.StartsNow = !known && r.tried.SendPolicy(d).FirstStart == "now"
-		if effects[i] != nil {
-			result.Effect = effects[i].result()
+		if e := effects[i]; e != nil && (!e.countsOnlyKept || e.Kept > 0) {
+			result.Effect = e.result()
 		}
 		if warnings[i] != nil {
 			result.Warnings = append(result.Warnings, human.Sentence(warnings[i].Error()))

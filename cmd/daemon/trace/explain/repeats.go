@@ -199,5 +199,6 @@ func (s *alertTrace) explainMissingReminder() string {
 	if blocker := s.blocker(s.dest); blocker != "" {
 		return "A reminder is overdue. " + blocker
 	}
-	return "No recent reminder is recorded. A mute, maintenance mode or a filter stops reminders, and a restart can skip one."
+	return "No recent reminder is recorded. A mute or maintenance mode stops reminders, and a restart can skip one. " +
+		"A filter stops them too, unless the alert has moved to a pager that does not have it yet."
 }
