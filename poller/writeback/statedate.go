@@ -72,12 +72,16 @@ func (w *Writer) saveStateDate(ctx context.Context, q Request, a *alert.Alert, s
 type alertDates struct {
 	mu      sync.Mutex
 	byAlert map[alert.ID]time.Time
+	sweptAt time.Time
 }
 
 func (d *alertDates) set(id alert.ID, date time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	maps.DeleteFunc(d.byAlert, func(_ alert.ID, at time.Time) bool { return time.Since(at) > oldResolveAge })
+	if time.Since(d.sweptAt) > time.Hour { // not for each date, because thousands of alerts may be closed at once
+		d.sweptAt = time.Now()
+		maps.DeleteFunc(d.byAlert, func(_ alert.ID, at time.Time) bool { return time.Since(at) > oldResolveAge })
+	}
 	d.byAlert[id] = date
 }
 
