@@ -71,8 +71,13 @@
 // degraded, or "amber" (syncback_test.go). A close that has waited is skipped if, and only if, the
 // alert's rule has failed since (lateclose_test.go).
 //
-// Each fourth seed also has a history of storms and flapping (storms_test.go). Once an incident stands
-// for an alert, one must do so at every moment, through all crashes and failovers.
+// Each fourth seed also has a history of storms (storms_test.go): bursts, second waves, trickles,
+// survivors, dead servers, flapping, and a rule that fails again on later days. Four people get them
+// (recipients_test.go): one acknowledges incidents, one resolves them, and two read ntfy and a chat.
+// Through mutes, edits, crashes and failovers, each alert that lasts must be named or counted within
+// ten minutes, in a message that notifies them (promise_test.go). No last message may be a false
+// all-clear, and the pages are bounded. Once an incident stands for an alert, one must do so at every
+// moment.
 //
 // Each tenth seed also has a history of teams with a catch-all (teams_test.go). Through outages, mutes,
 // renames and failovers, an alert must page the teams that select it, or else only the catch-all.

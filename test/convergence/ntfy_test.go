@@ -42,6 +42,7 @@ func decodeNotification(target *url.URL, body []byte) ([]event, error) {
 		key:      hidden.Key,
 		closes:   strings.HasPrefix(shown.Title, "Closed: "),
 		modified: parseMicros(strings.Join(shown.Tags, "")),
+		title:    shown.Title,
 		text:     shown.Message,
 	}}, nil
 }

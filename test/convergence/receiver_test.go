@@ -20,6 +20,7 @@ type event struct {
 	key      string // by which the receiver merges
 	closes   bool
 	modified time.Time // SCOM's LastModified, which identifies the version
+	title    string    // empty unless a history of storms reads it
 	text     string
 	at       time.Time // of its arrival
 	port     int       // at which it arrived, as destination.moves
@@ -32,6 +33,7 @@ type event struct {
 	dropped    bool // it needed an open alert, and there was none
 	inWindow   bool // a maintenance window has kept it from opening its alert
 	searched   bool // it was in a refused request with others, so it arrived during the search for the refused ones
+	notifies   bool // it has opened an incident, or people were shown it as an open alert
 }
 
 // fault is how a receiver misbehaves.
@@ -96,6 +98,7 @@ type receiver struct {
 	denials      map[string][]int   // by key: accepted, at each wrong 404 to its close. Only different values are kept
 	names        map[string]string  // of SCOM's alerts, by key
 	stored       map[string][]event // by key, in order of arrival
+	arrivals     []event            // of all keys, in order
 	open         map[string]bool    // by key
 	ports        ports
 }
@@ -246,8 +249,11 @@ func (r *receiver) store(e event) {
 	e.searched, r.searched[e.key] = r.searched[e.key], false
 	e.port = r.ports.active
 	delete(r.ports.left[e.port], e.key)
+	isOpen := !e.closes && !e.dropped && !e.inWindow
+	e.notifies = isOpen && (r.showsEnds || !r.open[e.key])
 	r.stored[e.key] = append(r.stored[e.key], e)
-	r.open[e.key] = !e.closes && !e.dropped && !e.inWindow
+	r.arrivals = append(r.arrivals, e)
+	r.open[e.key] = isOpen
 }
 
 func (r *receiver) note(e event, verb string) {
