@@ -351,6 +351,10 @@ func TestAMonitorsAlertKeepsItsRemindersAtItsTeamUntilAnotherPagerHasIt_Slow(t *
 	withTeams(t, site{}, func(s *teamSite) {
 		s.change("primary", `"Computers": ["web*", "iis*"]`, `"RemindMinutes": 2, "Computers": ["web*", "iis*"]`,
 			`"Filter": "severity != 'Information'"`, `"Computers": ["dc*"]`)
+		// This pager gets every alert, but reminds nobody.
+		s.serveAt("ntfy:80", publishertest.NewNtfy(publishertest.NtfySetup{}))
+		s.change("primary", `"Destinations": [`, `"Destinations": [{"Name": "phone", "Type": "ntfy", "Url": "http://ntfy:80", "Topic": "scom"},`)
+		s.pass(10 * time.Second)
 		id := s.group.Raise(scomtest.Alert{Name: "Site is down", Severity: scomtest.Error, PrincipalName: "web01.contoso.corp", IsMonitorAlert: true})
 		s.wanted[id] = []string{"web"}
 		s.expectPages("at first")

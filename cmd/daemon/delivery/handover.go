@@ -31,6 +31,7 @@ type Handovers struct {
 type otherPager struct {
 	pipelineLedger
 	groups  []string
+	reminds bool
 	selects func(*alert.Alert) bool // by all of its selection but Groups
 }
 
@@ -52,6 +53,7 @@ func NewHandovers(st *state.State, history settings.History, d settings.Destinat
 		h.others = append(h.others, otherPager{
 			pipelineLedger: newPipelineLedger(cfg, other, origins),
 			groups:         other.Groups,
+			reminds:        cfg.SendPolicy(other).Remind > 0,
 			selects: lazySelection(normalise.Config{
 				ManagementGroup: group,
 				Filter:          other.Filter,
@@ -91,7 +93,8 @@ func lazySelection(cfg normalise.Config) func(*alert.Alert) bool {
 	}
 }
 
-// AwaitsHandover reports whether the alert has moved to other pagers, of which none has it yet.
+// AwaitsHandover reports whether the alert has moved to a pager that does not have it yet. It is false
+// once any other pager has the alert and reminds people of it.
 func (h *Handovers) AwaitsHandover(a *alert.Alert) bool {
 	if !h.wasSelected(a) {
 		return false
@@ -105,10 +108,11 @@ func (h *Handovers) AwaitsHandover(a *alert.Alert) bool {
 			continue
 		}
 		isHeld := entry.Baseline.HeldBy != 0 && entry.Baseline.HeldBy != ledger.EndedWhileHeld
-		if isHeld || other.lifeCycle.IsOpen(entry.Last) {
+		hasAlert := isHeld || other.lifeCycle.IsOpen(entry.Last)
+		if hasAlert && other.reminds {
 			return false
 		}
-		hasMoved = true
+		hasMoved = hasMoved || !hasAlert
 	}
 	return hasMoved
 }
