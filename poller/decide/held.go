@@ -5,19 +5,39 @@ import (
 	"scomconnector/poller/ledger"
 )
 
-// This file has the rules for a rule's alert that package summary needs for the alerts that it holds.
+// This file has the rules by which package summary recognises the failures of the rules whose alerts it holds.
 
-// IsNewFault reports whether the alert's rule has failed since the repeats before, after a pause of at
-// least QuietInterval, and in a state that allows a new fault to be sent.
-func (p *Policy) IsNewFault(a *alert.Alert, before alert.Repeat) bool {
+// IsNewFault reports whether the alert's rule has failed since its entry was made, after a pause of at least
+// QuietInterval, and in a state that allows a new fault to be sent.
+func (p *Policy) IsNewFault(a *alert.Alert, entry ledger.Entry) bool {
+	before := p.repeatsIn(a, entry)
 	return uint32(a.RepeatCount) > before.Count && p.followsQuietInterval(a, before.At) && p.stateAllowsNewFault(a)
 }
 
-// AwaitNextFailure changes a baseline, so that it withholds its alert until that becomes more severe, or
-// its rule fails after these repeats.
-func AwaitNextFailure(b *ledger.Baseline, severity alert.Severity, repeat alert.Repeat) {
-	b.Kind = ledger.BaselineDropped
-	b.Severity = severity
-	b.Repeats = repeatTag(&alert.Alert{RepeatCount: int64(repeat.Count)})
-	b.RepeatedAt = repeat.At
+// HasFailedAgain reports whether the alert's rule has failed since its entry was made, and that would be a
+// reminder if the destination had the alert.
+func (p *Policy) HasFailedAgain(a *alert.Alert, entry ledger.Entry, intervalEnded bool) bool {
+	return p.tracksFailures(a) && p.failureOf(a, p.repeatsIn(a, entry), intervalEnded) != noFailure
+}
+
+// repeatsIn returns the alert's repeats that its entry knows of.
+func (p *Policy) repeatsIn(a *alert.Alert, entry ledger.Entry) alert.Repeat {
+	if p.IsOpen(entry.Last) {
+		return repeatsBefore(a, entry.Last)
+	}
+	known := alert.Repeat{Count: uint32(a.RepeatCount), At: entry.Baseline.RepeatedAt}
+	if known.Count > 0 && hasRepeatedSince(a, entry.Baseline) {
+		known.Count--
+	}
+	return known
+}
+
+// WithRepeats returns the next baseline of a held alert, with the repeats that IsNewFault needs. The other
+// kinds of baseline have them anyway.
+func (p *Policy) WithRepeats(next ledger.Baseline, a *alert.Alert, before ledger.Entry) ledger.Baseline {
+	if next.Kind == ledger.BaselineVoid && p.tracksFailures(a) && !p.IsOpen(before.Last) {
+		next.Repeats = repeatTag(a)
+		next.RepeatedAt = p.lastRepeat(a, before.Baseline)
+	}
+	return next
 }

@@ -16,6 +16,8 @@ type LifeCycle struct {
 	// NoTestEvents is set if the destination gets neither test events nor reports of finished
 	// outages.
 	NoTestEvents bool
+	// HasNoIncidents is set for a Pager that, like a chat, only shows each event as a message.
+	HasNoIncidents bool
 	// NeedsRefresh is set if the destination drops open alerts unless they are sent again
 	// regularly.
 	NeedsRefresh bool
@@ -55,6 +57,9 @@ func (l LifeCycle) InterruptsPeople() bool { return l.Audience != Programs }
 
 // PeopleReadEnds reports whether people read every end, even of an alert that they never saw open.
 func (l LifeCycle) PeopleReadEnds() bool { return l.Ends == EndsShown || l.Ends == EndsExplained }
+
+// OnlyShowsMessages reports whether no alert stays open at the destination, so that an end is only a message.
+func (l LifeCycle) OnlyShowsMessages() bool { return l.IsChat() || l.HasNoIncidents }
 
 // GetsPrecautions reports whether an end is sent just in case the destination has the alert. That
 // is useful and harmless only if the receiver finds the alert by its key.

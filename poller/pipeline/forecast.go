@@ -88,6 +88,9 @@ func (f *Forecast) Predict(a *alert.Alert, inGroups bool) Prediction {
 	}
 }
 
+// MustBePredictedLast reports whether the alert must follow all others, as it does in a pipeline.
+func (f *Forecast) MustBePredictedLast(a *alert.Alert) bool { return f.summaries.MustBeDecidedLast(a) }
+
 // CountSentByName returns how many of the alerts that were predicted as Summarised are too few for a
 // summary. They are sent by name after a short wait.
 func (f *Forecast) CountSentByName() int { return f.summaries.CountSentByName() }

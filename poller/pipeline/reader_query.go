@@ -62,6 +62,7 @@ func (r *reader) runQuery(
 	ctx context.Context, req share.Request, onRow func(alert.Row) error,
 ) (resp alert.Response, took time.Duration, err error) {
 	r.beginQuery(req.Query)
+	var lastRows []alert.Row
 	resp, r.query.timing, err = r.member.Poll(ctx, req, func(row alert.Row) error {
 		if err := onRow(row); err != nil {
 			return err
@@ -71,12 +72,18 @@ func (r *reader) runQuery(
 		}
 		modified := alert.MillisOf(row.Alert.LastModified)
 		r.query.updateElapsed(modified)
-		if err := r.processUnlessUnchanged(ctx, row); err != nil {
+		if r.summaries.MustBeDecidedLast(row.Alert) {
+			row.Alert = new(*row.Alert) // the source reuses it
+			lastRows = append(lastRows, row)
+		} else if err := r.processUnlessUnchanged(ctx, row); err != nil {
 			return err
 		}
 		r.query.updateNewest(modified)
 		return nil
 	}, func() time.Duration { return r.batcher.blockedFor })
+	for ; err == nil && len(lastRows) > 0; lastRows = lastRows[1:] { // a failed query is repeated
+		err = r.processUnlessUnchanged(ctx, lastRows[0])
+	}
 	r.commitBaselines(ctx)
 	return resp, r.query.timing.Took, err
 }

@@ -1,6 +1,9 @@
 package summary
 
 import (
+	"slices"
+
+	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/ledger"
@@ -63,6 +66,14 @@ func (t *Tracker) joinFlapping(row Row, kind kinds) *Summary {
 	// A person may have resolved the incident. If not, another trigger with its key pages nobody.
 	s.HasNews = s.HasNews || t.Policy.IsPager() && t.Policy.Ends == decide.EndsByKey
 	return s
+}
+
+// flappingOf returns the summary that the next alert of this monitor on this object would join, or nil.
+func (t *Tracker) flappingOf(a *alert.Alert) *Summary {
+	if !slices.ContainsFunc(t.summaries, func(s *Summary) bool { return s.Flaps }) { // the kind is costly
+		return nil
+	}
+	return t.admitting(kindsOf(a, t.Route(a)).flap)
 }
 
 // admitting returns the summary that new alerts of this kind join, or nil.

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/ledger"
 )
@@ -110,10 +109,11 @@ func (t *Tracker) awaitsSuccessor(s *Summary) bool {
 // oldest of those whose end pages least.
 func (t *Tracker) makeRoom(now alert.Millis) {
 	lasting := lists.Filter(t.summaries, func(s *Summary) bool { return !s.released })
-	if storedBytes(lasting...) <= maxBytesOfCalm {
+	storms := lists.Filter(lasting, func(s *Summary) bool { return !s.Flaps })
+	if storedBytes(lasting...) <= roomyBytes || storedBytes(storms...) <= minBytesForStorms {
 		return
 	}
-	calm := lists.Filter(lasting, func(s *Summary) bool { return !s.inherited && s.hasWaited(now) && t.IsAccepted(s.ID()) })
+	calm := lists.Filter(storms, func(s *Summary) bool { return !s.inherited && s.hasWaited(now) && t.IsAccepted(s.ID()) })
 	if len(calm) == 0 {
 		return
 	}
@@ -125,16 +125,19 @@ func (t *Tracker) makeRoom(now alert.Millis) {
 	if t.pagesAtEnd(s) > 0 {
 		return
 	}
-	for id, m := range s.members {
+	for id := range s.members {
 		s.remove(id)
-		t.EditBaseline(id, func(b *ledger.Baseline) { decide.AwaitNextFailure(b, s.heading.Severity, m.repeat) })
+		t.EditBaseline(id, func(b *ledger.Baseline) { // only a rise or its rule's next failure sends the alert
+			b.Kind = ledger.BaselineDropped
+			b.Severity = s.heading.Severity
+		})
 	}
 }
 
 // pagesAtEnd returns how many members must be sent by name if the summary ends early. Those are the
 // faults that are known to last, at a pager that resolves the summary's incident.
 func (t *Tracker) pagesAtEnd(s *Summary) int {
-	if s.heading.IsMonitorAlert && !t.Policy.PeopleReadEnds() {
+	if s.heading.IsMonitorAlert && !t.Policy.OnlyShowsMessages() {
 		return len(s.members)
 	}
 	return 0
@@ -145,8 +148,7 @@ func (t *Tracker) pagesAtEnd(s *Summary) int {
 func (t *Tracker) AlertsToRead(now alert.Millis) iter.Seq[alert.ID] {
 	ids := t.advanceDeadServers(now)
 	for _, s := range t.summaries {
-		// No poll shows that maintenance mode has begun. After an hour, the reconciles are soon enough.
-		isStale := !s.IsBatch() && isWithin(s.WaitsUntil, now, time.Hour) && !isWithin(s.readAt, now, stormCalm)
+		isStale := s.isStale(now)
 		if isStale {
 			s.readAt = now
 		}
@@ -162,4 +164,14 @@ func (t *Tracker) AlertsToRead(now alert.Millis) iter.Seq[alert.ID] {
 		}
 	}
 	return slices.Values(ids)
+}
+
+// isStale reports whether the members are due to be read again, because no poll shows that maintenance mode
+// has begun. An hour after the last change, the reconciles are soon enough.
+func (s *Summary) isStale(now alert.Millis) bool {
+	maxAge := stormCalm
+	if s.IsBatch() { // it is about to page
+		maxAge = time.Minute
+	}
+	return isWithin(s.WaitsUntil, now, time.Hour) && !isWithin(max(s.readAt, s.BeganAt), now, maxAge)
 }

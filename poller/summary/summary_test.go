@@ -229,11 +229,11 @@ func TestASummaryEndsOnlyAfterItsSuccessorIsAccepted(t *testing.T) {
 func TestOldSummariesMakeRoomForAStorm(t *testing.T) {
 	for name, test := range map[string]struct {
 		ofRules     bool
-		ends        decide.Ends
+		isNtfy      bool
 		sendsByName bool
 	}{
 		"rules":                               {ofRules: true},
-		"monitors, where ends can be omitted": {ends: decide.EndsShown},
+		"monitors, where ends can be omitted": {isNtfy: true},
 		"monitors at a pager with incidents":  {sendsByName: true},
 	} {
 		var old history
@@ -246,7 +246,7 @@ func TestOldSummariesMakeRoomForAStorm(t *testing.T) {
 		night := old.add("Down", 1, 300, 0, 0)
 
 		r := newReplay(10, 0)
-		r.Policy.Ends = test.ends
+		r.Policy.HasNoIncidents = test.isNtfy
 		r.play(night[:len(old)])
 		if sentByName := len(r.opened) > 200*11; sentByName != test.sendsByName {
 			t.Errorf("%s: the old storms have paged %d times", name, len(r.opened))
@@ -255,6 +255,21 @@ func TestOldSummariesMakeRoomForAStorm(t *testing.T) {
 		if row := r.newestRow(); row.Name != "Down" || row.Host != "290 objects" {
 			t.Errorf("%s: the newest summary is %s on %s", name, row.Name, row.Host)
 		}
+	}
+}
+
+func TestManyFlappingMonitorsEndNoStormsSummary(t *testing.T) {
+	var night history
+	for monitor := range 200 {
+		for round := range 4 {
+			night = night.add(fmt.Sprint("Flaps ", monitor), 1, 1, time.Duration(round)*minute, second)
+		}
+	}
+	r := newReplay(10, 0)
+	r.play(night.add("Down", 1, 100, 5*minute, 0))
+	r.passUntil(r.now.Add(10 * minute))
+	if row := r.newestRow(); row.Host != "90 objects" {
+		t.Errorf("the newest summary is %s on %s", row.Name, row.Host)
 	}
 }
 

@@ -34,7 +34,7 @@ var Type = publisher.Type{
 	Name:    "ntfy",
 	Product: "ntfy",
 	Traits: publisher.Traits{
-		LifeCycle:            decide.LifeCycle{Audience: decide.Pager, Ends: decide.EndsShown},
+		LifeCycle:            decide.LifeCycle{Audience: decide.Pager, Ends: decide.EndsShown, HasNoIncidents: true},
 		Shape:                shape,
 		FirstStart:           "now",
 		MaxRequestsPerMinute: 12, // a server's default limit

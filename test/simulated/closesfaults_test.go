@@ -229,3 +229,24 @@ func (w *world) drainedWithin(limit time.Duration) {
 	w.awaitSettled(limit)
 	w.t.Logf("drained %v after SCOM was back", time.Since(start))
 }
+
+func TestASkippedCloseRepeatsNoMessageAndNoTicket_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	for _, entry := range []recipe{printedRecipe(t, "ntfy"), parseRecipes(t, "["+incidentTableEntry+"]")[0]} {
+		t.Run(entry.text("Name"), func(t *testing.T) {
+			withRecipe(t, entry, site{nodes: 1}, func(v *vendorSite) {
+				id := v.raiseStorm(1, ofARule)[0]
+				v.pass(10 * time.Second)
+				v.consoles[0].SetFaults(scomtest.Faults{Status: 503})
+				v.ask("primary", id, "")
+				v.pass(20 * time.Second)
+				v.group.Repeat(id)
+				v.consoles[0].SetFaults(scomtest.Faults{})
+				v.pass(time.Minute)
+				if events := len(v.server.Received()); events != 1 || v.closedIn([]string{id}) > 0 {
+					v.t.Errorf("%d events, want the first alone, and the alert open in SCOM", events)
+				}
+			})
+		})
+	}
+}

@@ -219,6 +219,8 @@ func TestAHeldAlertThatBecomesMoreSeverePages(t *testing.T) {
 		v.wantIncidents("a Critical alert of the same name", 5*time.Second, 12, 12)
 		v.escalate(v.held(ids)[0])
 		v.wantIncidents("after the rise", 5*time.Second, 13, 13)
+		v.group.Update(v.held(ids)[0], "System", func(a *scomtest.Alert) { a.Severity = scomtest.Information })
+		v.wantIncidents("after a fall", 5*time.Second, 13, 13)
 	})
 }
 
@@ -236,6 +238,7 @@ func TestARulesHeldAlertRepeatsItsSummaryUntilItsFaultIsNew_Slow(t *testing.T) {
 		v.stop("primary")
 		v.pass(2 * time.Hour)
 		v.group.Repeat(held[1])
+		v.group.Update(held[1], onCall, func(a *scomtest.Alert) { a.Owner = onCall })
 		v.start("primary")
 		v.wantIncidents("after a new fault that no node saw", 10*time.Second, 13, 12)
 		if slices.Contains(v.held(ids), held[1]) {

@@ -14,6 +14,7 @@ import (
 	"scomconnector/cmd/daemon/trace"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/syncback"
@@ -71,9 +72,9 @@ func (r *Runner) isOutdated(v alert.Version) bool {
 	})
 }
 
-// sendAgain commits a send request for each destination at which the alert is open. A chat needs
-// none, because nobody ends an alert there. A send request overrides mutes and maintenance mode, so
-// during those the rule's failure is left to the pipeline's own rules.
+// sendAgain commits a send request for each destination at which the alert is open, and may have
+// been ended. A send request overrides mutes and maintenance mode, so during those the rule's
+// failure is left to the pipeline's own rules.
 func (r *Runner) sendAgain(ctx context.Context, requests outbox, a *alert.Alert) error {
 	cfg, err := r.Settings.Get()
 	if err != nil || a.InMaintenance {
@@ -83,7 +84,9 @@ func (r *Runner) sendAgain(ctx context.Context, requests outbox, a *alert.Alert)
 	for _, d := range cfg.AlertPipelines() {
 		mutes := r.Mutes.List().ForDestination(d.Name, math.MaxUint64) // the name is the newest
 		isMuted := mutes != nil && mutes.LastPeriod(a, now).End.After(now)
-		if isMuted || d.LifeCycle().IsChat() || !d.LifeCycle().IsOpen(r.state.Entry(d.Pipeline(), a.ID).Last) {
+		cycle := d.LifeCycle()
+		wouldDuplicate := cycle.OnlyShowsMessages() || cycle.Ends == decide.EndsNotSent
+		if isMuted || wouldDuplicate || !cycle.IsOpen(r.state.Entry(d.Pipeline(), a.ID).Last) {
 			continue
 		}
 		request := state.SendRequest{Alert: a.ID, From: "the outbox (it had skipped a close)", At: now.UTC()}

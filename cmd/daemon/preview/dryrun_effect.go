@@ -20,7 +20,8 @@ import (
 // (proposed) settings replaced the settings in use.
 type effectCounter struct {
 	v1.SimulatedEffect
-	forecast *pipeline.Forecast // predicts what the tried settings would send
+	lastAlerts []*alert.Alert     // see Forecast.MustBePredictedLast
+	forecast   *pipeline.Forecast // predicts what the tried settings would send
 	// forecastInUse predicts what the settings in use would send. It is nil if they send nothing to
 	// this receiver, or if the SCOM groups that they select cannot be read.
 	forecastInUse      *pipeline.Forecast
@@ -87,7 +88,9 @@ func (r *DryRun) newEffectCounter(d settings.Destination) (e *effectCounter, war
 		return nil, nil
 	}
 	isAffected := r.affects(d, from)
-	if !isAffected && (!d.LifeCycle().IsPager() || !r.changesPagers() || r.groups.fault(d.Groups) != nil) {
+	hasReadGroups := r.groups.fault(d.Groups) == nil
+	mayBeginToKeep := d.LifeCycle().IsPager() && r.changesPagers() && hasReadGroups
+	if !isAffected && !mayBeginToKeep {
 		return nil, nil
 	}
 	t, err := r.newTrial(d, from)
@@ -164,8 +167,16 @@ func (e *effectCounter) beginsToKeep(a *alert.Alert, inGroups bool) bool {
 	return keeps(e.forecast, e.trial.proposed, inGroups) && !keeps(e.forecastInUse, e.trial.current, e.wasInGroups(a))
 }
 
-// add counts the effect of the tried settings on one alert.
+// add counts the effect of the tried settings on one alert, or leaves that to result.
 func (e *effectCounter) add(a *alert.Alert) {
+	if e.forecast.MustBePredictedLast(a) {
+		e.lastAlerts = append(e.lastAlerts, new(*a))
+		return
+	}
+	e.count(a)
+}
+
+func (e *effectCounter) count(a *alert.Alert) {
 	inGroups := a.Groups.IsSelectedBy(e.groups)
 	prediction := e.forecast.Predict(a, inGroups)
 	opened := !prediction.Open && prediction.WouldSend
@@ -198,6 +209,9 @@ func (e *effectCounter) add(a *alert.Alert) {
 // result returns the effect on all added alerts. Only now is it known which batches are too small for a
 // summary, so that their alerts are sent by name.
 func (e *effectCounter) result() *v1.SimulatedEffect {
+	for _, a := range e.lastAlerts {
+		e.count(a)
+	}
 	byName := e.forecast.CountSentByName()
 	if e.forecastInUse != nil {
 		byName -= e.forecastInUse.CountSentByName()

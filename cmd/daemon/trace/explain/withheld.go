@@ -84,14 +84,14 @@ func (s *alertTrace) explainWithheld(line *v1.TracedAlert) {
 func (s *alertTrace) explainSummarised(line *v1.TracedAlert) {
 	// Another summary may have taken the alert over since its entry was recorded.
 	holder := v1.OneLine(s.lastDecision.Detail)
-	if heldBy := s.Entry(s.dest.Pipeline, s.id).Baseline.HeldBy; heldBy > ledger.EndedWhileHeld {
+	if heldBy := s.Entry(s.dest.Pipeline, s.id).Baseline.HeldBy; heldBy > ledger.EndedWhileHeld && heldBy != ledger.HeldByMute {
 		holder = heldBy.ID().String()
 	}
 
 	line.Fate = v1.TracedSummarised
 	line.Word = "In a summary"
 	s.reason = "a summary stands for it"
-	line.Why = "It followed too many alerts of its kind (`SummariseAfter`). Within ten minutes, it is sent or a summary counts it. " +
+	line.Why = "It is part of a storm (`SummariseAfter`), or keeps returning. Within ten minutes, it is sent or a summary counts it. " +
 		"For its summary, search for " + code(holder) + "."
 	if isFirstAlert(holder) {
 		line.Word = "Second alert"
