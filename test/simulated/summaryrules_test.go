@@ -82,12 +82,12 @@ func TestABatchDoesNotPageForAlertsThatHaveEnteredMaintenanceMode_Slow(t *testin
 	testmain.SkipUnlessReal(t)
 	atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
 		var last []string
-		for _, pause := range []time.Duration{40 * time.Second, time.Minute, 2 * time.Minute, 10 * time.Second} {
+		for _, pause := range []time.Duration{40 * time.Second, time.Minute, 2 * time.Minute, 75 * time.Second} {
 			last = v.raiseStorm(15, ofARule)
 			v.pass(pause)
 		}
-		v.group.Raise(scomtest.Alert{Name: "later", Severity: scomtest.Warning})
-		v.wantIncidents("while the fourth batch waits", 90*time.Second, 13, 11)
+		v.group.Raise(scomtest.Alert{Name: "later", Severity: scomtest.Warning}) // no poll returns the others again
+		v.wantIncidents("while the fourth batch waits", time.Minute, 13, 11)
 		v.enterMaintenanceMode(last)
 		v.wantIncidents("afterwards", 4*time.Minute, 13, 11)
 	})
