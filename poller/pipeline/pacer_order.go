@@ -34,8 +34,8 @@ type rank struct {
 	isRoutine bool
 	// isRuleFailure marks the reminder of a rule that has failed again; see rankRuleFailures.
 	isRuleFailure bool
-	// silences marks a pager's resolve or acknowledge. Elsewhere, an end is ranked like its alert.
-	// Otherwise a chat could show "Closed" for a fault after the alert that reports its return.
+	// silences marks the resolve or acknowledge of a pager's incident. Elsewhere, an end is ranked like
+	// its alert. Otherwise people could read "Closed" after the message that reports the fault's return.
 	silences bool
 }
 
@@ -121,7 +121,7 @@ func (c *pacer) rankRuleFailures() {
 // once, so that the others can still be overtaken or withdrawn.
 func (c *pacer) chooseEvents(b *batch) {
 	p := c.pipeline
-	if p.policy.IsPager() {
+	if p.policy.IsPager() && !p.policy.OnlyShowsMessages() {
 		c.rankSilencing()
 	}
 	c.rankRuleFailures()

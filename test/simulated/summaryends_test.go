@@ -56,6 +56,21 @@ func TestTheCloseOfAFlappingAlertSaysThatItsReturnsAreHeld_Slow(t *testing.T) {
 	})
 }
 
+func TestNoWaitingCloseFollowsTheSummaryOfALaterStormAtNtfy_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	withRecipe(t, printedRecipe(t, "ntfy"), site{nodes: 1}, func(v *vendorSite) {
+		ids := v.raiseStorm(10)
+		v.pass(2 * time.Minute)
+		v.closeAll(ids)
+		v.pass(5 * time.Second)
+		for server := range 30 {
+			v.group.Raise(deadServer(100 + server))
+		}
+		v.pass(2 * time.Minute)
+		v.textHas(v.lastBody(), "on 30 objects")
+	})
+}
+
 func TestAPagingWebhookGetsTheCloseOfAReplacedSummary_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	entry := recipe{
