@@ -185,11 +185,12 @@ func (s *storms) checkAllAreTold(p *recipient, down spans) {
 // through all faults. Only a mute may take an alert out of its summary.
 func (s *storms) checkIncidentsStand(p *recipient, resolve message) {
 	for _, a := range s.raised {
-		toldAt := p.knowledgeOf(a).toldAt
-		if a.name != resolve.name || !a.lastsAt(resolve.at) || toldAt.Before(s.dueFrom(a, resolve.at)) {
+		known := p.knowledgeOf(a)
+		if a.name != resolve.name || !a.lastsAt(resolve.at) || known.toldAt.Before(s.dueFrom(a, resolve.at)) {
 			continue
 		}
-		if !p.hasIncidentFor(a) {
+		outlastsTwin := known.twin != nil && !known.twin.isOpen() // it may then wait for stormCalm
+		if !outlastsTwin && !p.hasIncidentFor(a) {
 			s.fail(a.name, "after the resolve at %s, no incident at %s stands for %s", clock(resolve.at), p.host, a)
 		}
 	}
@@ -266,8 +267,7 @@ func (s *storms) checkSurvivors(p *recipient, name string, down spans) {
 }
 
 // checkSecondAlertWaits looks for a dead server's second alert that is told while its first stands for it.
-// Only an outage excuses that: it can hide the first alert, or show both in one poll, in which either
-// may come first.
+// Only an outage excuses that, because a new leader may read the second alert before the first.
 func (s *storms) checkSecondAlertWaits(p *recipient, m message, down spans) {
 	for _, a := range s.raised {
 		if a.heartbeat == nil || !m.mentions(a) {
