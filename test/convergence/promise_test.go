@@ -21,7 +21,6 @@ const (
 
 // checkPromise has each recipient read their new messages, and checks what they know by now.
 func (s *storms) checkPromise() {
-	s.allowForRestart()
 	for _, p := range s.recipients {
 		if p.isChatType() && time.Now().Before(s.chatsResume) {
 			p.excuse()
@@ -31,7 +30,11 @@ func (s *storms) checkPromise() {
 			s.receive(p, m, down)
 		}
 		p.resolveDueIncidents()
+	}
+	s.allowForRestart()
 
+	for _, p := range s.recipients {
+		down := s.outagesOf(p)
 		s.checkAllAreTold(p, down)
 		for _, name := range stormNames {
 			s.checkSurvivors(p, name, down)
