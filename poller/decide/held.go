@@ -32,12 +32,10 @@ func (p *Policy) repeatsIn(a *alert.Alert, entry ledger.Entry) alert.Repeat {
 	return known
 }
 
-// WithRepeats returns the next baseline of a held alert, with the repeats that IsNewFault needs. The other
-// kinds of baseline have them anyway.
-func (p *Policy) WithRepeats(next ledger.Baseline, a *alert.Alert, before ledger.Entry) ledger.Baseline {
-	if next.Kind == ledger.BaselineVoid && p.tracksFailures(a) && !p.IsOpen(before.Last) {
+// UpdateRepeats gives the next baseline of a held alert the repeats that IsNewFault needs.
+func (p *Policy) UpdateRepeats(next *ledger.Baseline, a *alert.Alert, before ledger.Entry) {
+	if p.tracksFailures(a) && !p.IsOpen(before.Last) {
 		next.Repeats = repeatTag(a)
 		next.RepeatedAt = p.lastRepeat(a, before.Baseline)
 	}
-	return next
 }

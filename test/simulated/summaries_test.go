@@ -226,7 +226,8 @@ func TestAHeldAlertThatBecomesMoreSeverePages(t *testing.T) {
 
 func TestARulesHeldAlertRepeatsItsSummaryUntilItsFaultIsNew_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
-	atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
+	waitsForLookups := recipe{"Filter": "managementPack != 'Other'"} // so after a restart, a row is decided twice
+	atPagerDuty(t, waitsForLookups, site{nodes: 1}, func(v *vendorSite) {
 		ids := v.raiseStorm(15, ofARule)
 		v.wantIncidents("in the storm", time.Minute, 11, 11)
 		held := v.held(ids)
