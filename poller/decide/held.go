@@ -32,7 +32,8 @@ func (p *Policy) repeatsIn(a *alert.Alert, entry ledger.Entry) alert.Repeat {
 	return known
 }
 
-// UpdateRepeats gives the next baseline of a held alert the repeats that IsNewFault needs.
+// UpdateRepeats stores a held alert's repeat count and last failure in its next baseline, so that
+// IsNewFault can compare later rows with them, also after a restart.
 func (p *Policy) UpdateRepeats(next *ledger.Baseline, a *alert.Alert, before ledger.Entry) {
 	if p.tracksFailures(a) && !p.IsOpen(before.Last) {
 		next.Repeats = repeatTag(a)
