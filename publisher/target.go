@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 
 	"scomconnector/poller/kit/netfault"
@@ -132,17 +133,26 @@ var (
 
 // PathSecrets returns the texts to redact for an address that may have a key after its host. The
 // address may be a CloseUrl with fields.
-func PathSecrets(address string) (texts []string) {
+func PathSecrets(address string) []string {
+	keys, untilFirstField := keyLikeParts(address)
+	if len(untilFirstField) >= minSecretPartLength {
+		return append(keys, untilFirstField)
+	}
+	return keys
+}
+
+// HasKeyLikePart reports whether a part of the address's path or query may be a key.
+func HasKeyLikePart(address string) bool {
+	keys, _ := keyLikeParts(address)
+	return len(keys) > 0
+}
+
+func keyLikeParts(address string) (keys []string, untilFirstField string) {
 	match := addressParts.FindStringSubmatch(address)
 	if match == nil {
-		return nil
+		return nil, ""
 	}
-	untilFirstField := match[1]
-	literals := placeholder.ReplaceAllString(untilFirstField+match[2], "/")
-	for _, text := range append(keyLikePart.FindAllString(literals, -1), untilFirstField) {
-		if len(text) >= minSecretPartLength {
-			texts = append(texts, text)
-		}
-	}
-	return texts
+	literals := placeholder.ReplaceAllString(match[1]+match[2], "/")
+	isShort := func(text string) bool { return len(text) < minSecretPartLength }
+	return slices.DeleteFunc(keyLikePart.FindAllString(literals, -1), isShort), match[1]
 }

@@ -16,8 +16,9 @@ type Key struct {
 	MaxBytes int      // of a FormText
 	Choices  []string // of a FormChoice
 	Default  string
-	// Parse returns the value to store for a FormParsed, or else the problem with the text. Pattern
-	// is a regular expression for the schema, and Accepted describes the valid texts.
+	// Parse returns the value to store for a FormParsed, or else the problem with the text. It also
+	// checks a FormSecretName. Pattern is a regular expression for the schema, and Accepted describes
+	// the valid texts.
 	Parse             func(text string) (value, problem string)
 	Pattern, Accepted string
 
@@ -50,6 +51,9 @@ const (
 	FormPassword      // a secret that is used exactly as saved
 	FormToken         // a secret whose surrounding spaces are dropped
 	FormSecrets       // an object whose values are like FormPassword
+	// FormSecretName is a name that gives access to whoever knows it. It is like FormToken, but may
+	// also be written without plain:.
+	FormSecretName
 )
 
 // The keys that several types share. If a type lists one of the first four, its requests get that

@@ -27,7 +27,7 @@ func newDestinationAddCommand() *cobra.Command {
 		Short: "add a destination on all nodes",
 		Long: `Asks for what is missing, shows what would be sent, asks for confirmation, tests the destination
 without paging anybody, and adds it. Secrets are typed without echo, or one is read from standard input with --yes;
-they are stored encrypted. TYPE is one of these:
+they are stored encrypted, like an ntfy topic and an address that may have a key in its path. TYPE is one of these:
 
 ` + strings.Join(settings.TypeNames(), " ") + `
 
@@ -101,6 +101,11 @@ func (a *destinationAdder) run(ctx context.Context, t terminal, n *nodeClient, t
 	}
 	if err := a.promptForMissingKeys(ctx, t, n, typ); err != nil {
 		return err
+	}
+	for key, secret := range a.entry.ClearSecrets() {
+		if err := a.sealSecret(ctx, t, n, key, secret); err != nil {
+			return err
+		}
 	}
 	if !a.offerCatchAll(t, n, name) { // an outage of SCOM belongs to no team
 		a.offerToDisableAlarms(t, n, name)
@@ -282,12 +287,9 @@ func (a *destinationAdder) promptForKey(ctx context.Context, t terminal, n *node
 
 func (a *destinationAdder) readAndSealSecret(
 	ctx context.Context, t terminal, n *nodeClient, key string, fromFile bool,
-) (err error) {
-	if a.recipients == nil {
-		a.recipients, _, err = fetchRecipients(ctx, t, n)
-		if err != nil {
-			return err
-		}
+) error {
+	if err := a.loadRecipients(ctx, t, n); err != nil { // before the user has to type the secret
+		return err
 	}
 
 	switch {
@@ -311,8 +313,22 @@ func (a *destinationAdder) readAndSealSecret(
 	if err != nil {
 		return fmt.Errorf("%s: %w", key, err)
 	}
+	return a.sealSecret(ctx, t, n, key, secret)
+}
+
+func (a *destinationAdder) sealSecret(ctx context.Context, t terminal, n *nodeClient, key, secret string) error {
+	if err := a.loadRecipients(ctx, t, n); err != nil {
+		return err
+	}
 	sealed, err := settings.SealForSecretSet(secret, a.recipients...)
 	a.entry.SetSecret(key, secret, sealed)
+	return err
+}
+
+func (a *destinationAdder) loadRecipients(ctx context.Context, t terminal, n *nodeClient) (err error) {
+	if a.recipients == nil {
+		a.recipients, _, err = fetchRecipients(ctx, t, n)
+	}
 	return err
 }
 

@@ -25,6 +25,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/settings/preflight"
 	"scomconnector/deploy/service"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/logging"
 )
 
@@ -170,8 +171,10 @@ func loadOptions(paths settingsPaths, isService bool) (daemon.Options, error) {
 	default:
 		text = settings.AsUTF8(text) // the text becomes the cluster's copy, which is stored as UTF-8
 		opts.ClusterText = text
-		if _, faults := settings.ParseCluster(paths.cluster,
-			text, settings.Options{Dir: filepath.Dir(paths.node)}); len(faults) > 0 {
+		parsed, faults := settings.ParseCluster(paths.cluster, text, settings.Options{Dir: filepath.Dir(paths.node)})
+		// A new cluster has no earlier settings from which to restore the hidden parts of an export.
+		faults = append(faults, lists.Filter(parsed.InvalidValues(), settings.Fault.IsAboutMask)...)
+		if len(faults) > 0 {
 			problems = append(problems, faults.Error())
 		}
 	}

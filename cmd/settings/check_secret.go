@@ -90,7 +90,7 @@ func (c *Checker) checkSecret(ref SecretRef) {
 }
 
 // trimmedSecretKeys matches the keys whose secrets are sent without surrounding spaces.
-var trimmedSecretKeys = regexp.MustCompile(`(^|\]\.)(RoutingKey|ApiKey|UrlSecret)$`)
+var trimmedSecretKeys = regexp.MustCompile(`(^|\]\.)(RoutingKey|ApiKey|UrlSecret|Topic)$`)
 
 // TrimSecret removes the spaces around a secret if the connector would strip them before sending
 // it, so that they cause no warning. Spaces around a password are significant, and stay.

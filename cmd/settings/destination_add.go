@@ -203,15 +203,36 @@ func typedValue(s *jsonSchema, text string) hujson.ValueTrimmed {
 	return list
 }
 
-// SetSecret sets a key to the reference to a secret. For UrlSecret, it also sets a missing Url to
-// the secret's scheme and host, so that nobody has to paste the address visibly.
+// SetSecret sets a key to the reference to a secret. For UrlSecret, it also sets Url to the
+// secret's scheme and host, if Url is missing or is the secret itself.
 func (n *EntryBuilder) SetSecret(path, secret, reference string) {
-	if u, err := url.Parse(trimmed(secret)); err == nil && path == "UrlSecret" && u.Host != "" && !n.Has("Url") {
+	replacesURL := !n.Has("Url") || nameIn(n.entry, "Url") == secret
+	if u, err := url.Parse(trimmed(secret)); err == nil && path == "UrlSecret" && u.Host != "" && replacesURL {
 		n.Set("Url", u.Scheme+"://"+u.Host)
 	}
 	n.Set(path, reference)
 	n.plainReplacements = append(n.plainReplacements, string(hujson.String(reference)),
 		string(hujson.String("plain:"+secret)))
+}
+
+// ClearSecrets returns the secrets that were given as ordinary values, by the key that should refer
+// to them: a secret name, and an address that may have a key in its path. Such an address stays in
+// Url if the entry has a CloseUrl, which UrlSecret would exclude.
+func (n *EntryBuilder) ClearSecrets() map[string]string {
+	members := objectMembers(n.entry)
+	secrets := map[string]string{}
+	for _, k := range n.typ.Keys {
+		if name := bareName(members[k.Name]); k.Form == publisher.FormSecretName && name != "" {
+			secrets[k.Name] = name
+		}
+	}
+
+	address := textOf(members["Url"])
+	allowsURLSecret := !n.Has("UrlSecret") && !strings.Contains(textOf(members["CloseUrl"]), "://")
+	if hasKeyInPath(n.typ.Name, address) && linkProblem(address) == "" && allowsURLSecret {
+		secrets["UrlSecret"] = address
+	}
+	return secrets
 }
 
 // Parse parses the settings with the new entry. The entry's secrets can be resolved without a

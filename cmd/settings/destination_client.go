@@ -55,6 +55,8 @@ func secretTexts(t *publisher.Type, entry publisher.Entry) []string {
 		switch text := entry.Text(k); {
 		case k.Form == publisher.FormParsed: // such as CloseUrl
 			texts = append(texts, publisher.PathSecrets(text)...)
+		case k.Form == publisher.FormSecretName:
+			texts = append(texts, text)
 		case k.Form == publisher.FormToken && k.Name != publisher.URLSecret.Name && text != "":
 			texts = append(texts, k.WithoutScheme(text))
 		}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tailscale/hujson"
+
 	"scomconnector/poller/kit/lists"
 	"scomconnector/publisher"
 )
@@ -85,9 +87,37 @@ func (e *DestinationEntry) declaredKey(k publisher.Key) key {
 		return statusListKey(k.Name, &v.statuses)
 	case publisher.FormSecrets:
 		return secretMapKey(k.Name, &v.secrets, 32)
+	case publisher.FormSecretName:
+		return secretNameKey(k, &v.secret)
 	default:
 		return secretKey(k.Name, &v.secret)
 	}
+}
+
+// secretNameKey is like secretKey, but takes a text without a colon as the secret itself.
+func secretNameKey(declared publisher.Key, target *Secret) key {
+	k := secretKey(declared.Name, target).matching(referenceForm + declared.Pattern)
+	k.accepted = declared.Accepted + ", or " + k.accepted
+	readReference := k.read
+	k.read = func(r *reader, at string, v *hujson.Value) {
+		if name := bareName(v); name != "" {
+			if _, problem := declared.Parse(name); problem != "" {
+				r.addFault(at, k.accepted, "%s", problem)
+				return
+			}
+			v = &hujson.Value{StartOffset: v.StartOffset, Value: hujson.String("plain:" + name)}
+		}
+		readReference(r, at, v)
+	}
+	return k
+}
+
+// bareName returns the text of v unless it may be a reference to a secret.
+func bareName(v *hujson.Value) string {
+	if strings.Contains(textOf(v), ":") {
+		return ""
+	}
+	return textOf(v)
 }
 
 // unresolved returns the entry as its type reads it, without reading any secret.
@@ -156,7 +186,7 @@ func (e *DestinationEntry) resolved(stream string, forSyncBack bool) (entry publ
 // resolveAs returns the text of a secret as the key uses it.
 func resolveAs(k publisher.Key, secret Secret) (string, error) {
 	text, err := secret.Resolve()
-	if k.Form == publisher.FormToken {
+	if k.Form == publisher.FormToken || k.Form == publisher.FormSecretName {
 		text = k.WithScheme(trimmed(text))
 	}
 	return text, err

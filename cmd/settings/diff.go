@@ -82,7 +82,7 @@ type differ struct {
 
 func (w *differ) addChange(key string, old, new *hujson.Value, secret bool) {
 	c := Change{Key: key, Old: w.displayValue(key, old, secret), New: w.displayValue(key, new, secret)}
-	c.Hidden = secret && c.Old == c.New
+	c.Hidden = c.Old == c.New && (secret || hasHiddenPath(old))
 	w.result.Changes = append(w.result.Changes, c)
 }
 
@@ -113,7 +113,7 @@ func (w *differ) compareObjects(path string, old, new *hujson.Value) {
 func (w *differ) compareValues(path, name string, old, new *hujson.Value) {
 	switch {
 	case compactJSON(old) == compactJSON(new):
-	case w.secretKeys[name]:
+	case w.secretKeys[name] && !isMappedField(path, name):
 		w.addChange(path, old, new, true)
 	case kindOf(old) == '{' && kindOf(new) == '{':
 		w.compareObjects(path, old, new)

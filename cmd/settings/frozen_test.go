@@ -97,6 +97,8 @@ func (e DestinationEntry) MarshalJSON() ([]byte, error) {
 				all[k.Name] = v.statuses
 			case publisher.FormPassword, publisher.FormToken:
 				all[k.Name] = v.secret
+			case publisher.FormSecretName:
+				all[k.Name], _ = v.secret.Resolve()
 			case publisher.FormSecrets:
 				all[k.Name] = v.secrets
 			default:

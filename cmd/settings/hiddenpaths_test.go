@@ -36,3 +36,44 @@ func TestAShortenedTextHidesThePathsOfDestinationsAndKeepsThem(t *testing.T) {
 		t.Errorf("with another host: got %s, %v", moved.Destinations[1].Url, moved.InvalidValues())
 	}
 }
+
+func TestAnExportHidesTopicsAndKeysInPathsAndKeepsThem(t *testing.T) {
+	const closes = `"Body": "object", "Mapping": {"id": "event.signature", "Topic": "name"}, `
+	for keys, stays := range map[string]string{
+		`"Type": "ntfy", "Url": "https://ntfy", "Topic": "KEY"`:                                           "https://ntfy",
+		`"Type": "ntfy", "Url": "https://ntfy", "Topic": "plain:KEY"`:                                     "https://ntfy",
+		`"Type": "Webhook", "Url": "https://hook/in/KEY1", "Headers": {"X": "plain:KEY2"}`:                "https://hook/(hidden)",
+		`"Type": "webhook", "Url": "https://hook/v1/in", "CloseUrl": "https://hook?key=KEY1&id={id}"`:     "https://hook/v1/in",
+		`"Type": "webhook", "Url": "https://hook/KEYOFLETTERS", "CloseUrl": "https://hook/{id}/close"`:    "/{id}/close",
+		`"Type": "slack", "Url": "https://hooks.slack.com/services/T/B/KEY1"`:                             "hooks.slack.com",
+		`"Type": "teams", "Url": "https://teams/workflows/KEY1", "UrlSecret": "plain:?sig=KEY2"`:          "https://teams",
+		`"Type": "mattermost", "Url": "https://mattermost/hooks/KEY1"`:                                    "https://mattermost",
+		`"Type": "servicenow", "Url": "https://now/api/global/em/jsonv2", "ApiKey": "plain:KEY"`:          "/em/jsonv2",
+		`"Type": "webhook", "Url": "https://hook", "Mapping": {"Topic": "name"}, "Password": "plain:KEY"`: `"Topic": "name"`,
+	} {
+		if strings.Contains(keys, "CloseUrl") {
+			keys = closes + keys
+		}
+		whole := someDestinations(`{"Name": "d", "Alarms": true, `+keys+`}`) + "\n"
+		shown := string(Masked([]byte(whole)))
+		if strings.Contains(shown, "KEY") || !strings.Contains(shown, stays) {
+			t.Errorf("got %s, want %s and no key", shown, stays)
+		}
+		if _, faults := ParseCluster("", WithDummySecrets([]byte(shown)), Options{}); len(faults) > 0 {
+			t.Errorf("%s: the export cannot be checked: %v", keys, faults)
+		}
+
+		edit := strings.NewReplacer(`"Alarms": true`, `"Alarms": false`).Replace
+		if got := string(Unmasked([]byte(edit(shown)), []byte(whole))); got != edit(whole) {
+			t.Errorf("after an edit: got %s, want %s", got, edit(whole))
+		}
+		moved := strings.ReplaceAll(shown, `"https://`, `"https://other.`)
+		if got := string(Unmasked([]byte(moved), []byte(whole))); strings.Contains(got, "KEY") {
+			t.Errorf("another host gets the key: %s", got)
+		}
+		drift, _ := Diff([]byte(shown), []byte(whole))
+		if slices.ContainsFunc(drift.Changes, func(c Change) bool { return !c.Hidden }) {
+			t.Errorf("%s: the file differs from its own export: %+v", keys, drift.Changes)
+		}
+	}
+}

@@ -10,11 +10,13 @@ import (
 	"github.com/tailscale/hujson"
 
 	"scomconnector/poller/kit/redact"
+	"scomconnector/publisher"
+	"scomconnector/publisher/types"
 )
 
-// Masked returns the text of either settings file with its plain secrets hidden. Comments and
-// references stay. If the text does not parse, none of it is returned, because its passwords cannot
-// be found.
+// Masked returns the text of either settings file with its plain secrets hidden, and the paths
+// that may hold a destination's key. Comments and references stay. If the text does not parse, none
+// of it is returned, because its passwords cannot be found.
 func Masked(text []byte) []byte {
 	v, fault := ParseJSON("", text)
 	if fault != nil {
@@ -28,7 +30,36 @@ func Masked(text []byte) []byte {
 // number of lines in each comment.
 func maskAll(root *hujson.Value) {
 	maskValues(root, secretKeys(), "")
+	for _, entry := range arrayElements(objectMembers(root)["Destinations"]) {
+		members := objectMembers(entry)
+		for _, name := range []string{"Url", "CloseUrl"} {
+			if hasKeyInPath(textOf(members["Type"]), textOf(members[name])) {
+				maskText(members[name], redact.URLPath)
+			}
+		}
+	}
 	changeExtras(root, maskComment)
+}
+
+// hasKeyInPath reports whether the path or query of a destination's address may hold its key. That
+// is so only for the types that have UrlSecret, and for an entry whose Type is mistyped.
+func hasKeyInPath(typeName, address string) bool {
+	t := typeNamed(strings.ToLower(typeName))
+	mayHaveKey := t.Name == TypeLAM || declared(t, publisher.URLSecret.Name).Name != ""
+	return mayHaveKey && publisher.HasKeyLikePart(address)
+}
+
+// isSecretName reports whether the key holds a secret that needs no plain:.
+func isSecretName(key string) bool {
+	return slices.ContainsFunc(types.All, func(t *publisher.Type) bool {
+		return declared(t, key).Form == publisher.FormSecretName
+	})
+}
+
+// isMappedField reports whether a member of the object at path only has the name of a secret key.
+// A Mapping may well have a field Topic.
+func isMappedField(path, name string) bool {
+	return strings.Contains(path, "Mapping") && isSecretName(name)
 }
 
 // changeExtras replaces the comments and white space around each value in v.
@@ -53,7 +84,7 @@ func maskValues(v *hujson.Value, secrets map[string]bool, path string) {
 		for i := range c.Members {
 			m := &c.Members[i]
 			name := m.Name.Value.(hujson.Literal).String()
-			if secrets[name] {
+			if secrets[name] && !isMappedField(path, name) {
 				hideSecret(name, &m.Value)
 				continue
 			}
@@ -81,7 +112,7 @@ func maskText(v *hujson.Value, hideAccounts func(string) string) {
 }
 
 // HideInAddresses hides the parts of URLs that Masked leaves for the operator to edit: user names in
-// expressions, and the paths of destinations.
+// expressions, and the remaining paths of destinations.
 func HideInAddresses(root *hujson.Value) {
 	for v := range root.All() {
 		maskText(v, redact.URLAccounts)
@@ -157,7 +188,7 @@ func maskedReference(key, s string) string {
 	switch {
 	case s == "":
 		return s
-	case strings.HasPrefix(reference, "plain:"):
+	case strings.HasPrefix(reference, "plain:"), isSecretName(key):
 		return "plain:" + redact.Hidden
 	case key != "ProxyUrl" || linkProblem(s) != "":
 		return redact.Hidden

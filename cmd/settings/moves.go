@@ -56,8 +56,9 @@ func (d Destination) IgnoresRepeatedAlarms() bool {
 // a LAM. A webhook is also the same as an entry of another type that posts to its address.
 func (d Destination) SameReceiver(other Destination) bool {
 	asWebhook := d.Type == TypeWebhook || other.Type == TypeWebhook
-	return overlap(d.receivers(asWebhook), other.receivers(asWebhook)) &&
-		slices.EqualFunc(d.accountKeys(), other.accountKeys(), accountKey.sameAs)
+	ours, _ := d.receivers(asWebhook) // without the secrets, their references are compared
+	theirs, _ := other.receivers(asWebhook)
+	return overlap(ours, theirs) && slices.EqualFunc(d.accountKeys(), other.accountKeys(), accountKey.sameAs)
 }
 
 // ReceiverChecksums returns a checksum of all that SameReceiver compares, for each of the first
@@ -79,7 +80,11 @@ func (d Destination) receiverChecksums(asWebhook bool) string {
 		}
 		keys = append(keys, text)
 	}
-	for _, receiver := range d.receivers(asWebhook) {
+	receivers, err := d.receivers(asWebhook)
+	if err != nil {
+		return ""
+	}
+	for _, receiver := range receivers {
 		sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", strings.ToLower(receiver), keys))
 		sums = append(sums, fmt.Sprintf("%x", sum[:4]))
 	}
@@ -88,8 +93,9 @@ func (d Destination) receiverChecksums(asWebhook bool) string {
 
 // receivers returns a text for each endpoint that identifies its receiver. The text includes a port
 // other than 80 or 443, because one machine may run a test instance next to the real one. With
-// asWebhook, it is the text of a webhook that posts to the same address.
-func (d Destination) receivers(asWebhook bool) (all []string) {
+// asWebhook, it is the text of a webhook that posts to the same address. The texts may hold a
+// secret name, and are never shown. If that secret is unreadable, they hold its reference.
+func (d Destination) receivers(asWebhook bool) (all []string, unreadable error) {
 	t := typeNamed(d.Type)
 	defaultPath := t.DefaultPath
 	if asWebhook && d.entry != nil {
@@ -107,13 +113,20 @@ func (d Destination) receivers(asWebhook bool) (all []string) {
 		}
 		receiver += " "
 		for _, k := range t.Keys {
-			if k.SelectsAccount {
-				receiver += d.entry.value(k).text
+			if !k.SelectsAccount {
+				continue
 			}
+			value := d.entry.value(k)
+			if k.Form == publisher.FormSecretName {
+				if value.text, unreadable = resolveAs(k, value.secret); unreadable != nil {
+					value.text = value.secret.String()
+				}
+			}
+			receiver += value.text
 		}
 		all = append(all, receiver)
 	}
-	return all
+	return all, unreadable
 }
 
 // accountKey is a secret that selects a receiver at the address. Other secrets only authenticate.

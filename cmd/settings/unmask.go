@@ -83,8 +83,7 @@ func restoreSecrets(root, from *hujson.Value) {
 	oldFields := secretFieldsIn(from)
 	for _, p := range secretFieldsIn(root) {
 		found := lists.Filter(oldFields, func(old SecretField) bool {
-			wasPlainProxy := old.path[0] == "ProxyUrl" && strings.HasPrefix(maskedReference("ProxyUrl", old.Reference), "plain:")
-			wasHidden := inlineSecret(old.value) != "" || wasPlainProxy
+			wasHidden := inlineSecret(old.value) != "" || maskedReference(old.path[0], old.Reference) == "plain:"+redact.Hidden
 			return isMasked(p.value) && wasHidden && p.sameOwner(old)
 		})
 		if named := lists.Filter(found, func(old SecretField) bool {
@@ -121,10 +120,7 @@ func applySealedSecrets(text, from []byte) ([]byte, bool) {
 
 func isMasked(v *hujson.Value) bool { return inlineSecret(v) == "plain:"+redact.Hidden }
 
-func hasHiddenPath(v *hujson.Value) bool {
-	text, isLiteral := v.Value.(hujson.Literal)
-	return isLiteral && strings.HasSuffix(text.String(), redact.HiddenPath)
-}
+func hasHiddenPath(v *hujson.Value) bool { return strings.HasSuffix(textOf(v), redact.HiddenPath) }
 
 // inlineSecret returns v as written if it is a plain: or sealed: reference, and otherwise "".
 func inlineSecret(v *hujson.Value) string {

@@ -15,9 +15,10 @@ import (
 const topicForm = `[A-Za-z0-9_-]{1,64}`
 
 var (
+	// On a server without access control, anybody who knows the topic can read and send pages.
 	topic = publisher.Key{
 		Name:           "Topic",
-		Form:           publisher.FormParsed,
+		Form:           publisher.FormSecretName,
 		Parse:          parseTopic,
 		Pattern:        "|" + topicForm,
 		Accepted:       "up to 64 letters, digits, _ and -",
@@ -39,11 +40,12 @@ var Type = publisher.Type{
 		FirstStart:           "now",
 		MaxRequestsPerMinute: 12, // a server's default limit
 	},
-	URLLabel: "server's URL",
-	Keys:     []publisher.Key{topic, token},
-	Reminds:  true,
-	Open:     open,
-	Check:    check,
+	URLLabel:     "server's URL",
+	Keys:         []publisher.Key{topic, token},
+	Reminds:      true,
+	Open:         open,
+	Check:        check,
+	CheckSecrets: checkTopic,
 }
 
 var topicPattern = regexp.MustCompile("^(" + topicForm + ")?$")
@@ -53,6 +55,13 @@ func parseTopic(text string) (value, problem string) {
 		return "", "is not the name of a topic"
 	}
 	return text, ""
+}
+
+// checkTopic checks a topic that the settings only refer to.
+func checkTopic(c *publisher.Checker) {
+	if _, problem := parseTopic(c.Text(topic)); problem != "" {
+		c.Fault(topic.Name, "", problem+": that has "+topic.Accepted)
+	}
 }
 
 func check(c *publisher.Checker) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
@@ -29,14 +30,21 @@ func TestThePastedWebhooksStillCarryAnAlertThroughItsLife(t *testing.T) {
 	}
 }
 
+// shownEntry returns the recipe's entry as config show prints it.
+func (v *vendorSite) shownEntry() string {
+	const before, after = `{"Destinations": [`, "]}"
+	shown := strings.TrimSpace(string(settings.Masked([]byte(before + v.entry + after))))
+	return shown[len(before) : len(shown)-len(after)]
+}
+
 // replaceEntry replaces the recipe's entry in the settings, and checks that the preview shows no move.
 func (v *vendorSite) replaceEntry(next recipe) {
 	v.t.Helper()
 	entry := next.atVendorHost(v.t)
-	if got := v.moves("primary", v.entry, entry); got != "" {
+	if got := v.moves("primary", v.shownEntry(), entry); got != "" {
 		v.t.Errorf("the preview shows the move %q, want none", got)
 	}
-	v.change("primary", v.entry, entry)
+	v.change("primary", v.shownEntry(), entry)
 	v.entry = entry
 }
 
@@ -148,7 +156,7 @@ func TestATypeClosesAVanishedAlertThatItsWebhookHasSent_Slow(t *testing.T) {
 func TestAnotherTopicOrJiraKeyGetsTheOpenAlerts_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	const otherJiraKey = "5107a7ed-0000-4000-8000-000000000002"
-	edits := map[string][]string{"jira": {"file:jira-key", "file:other"}, "ntfy": {`"Topic":"scom"`, `"Topic":"other"`}}
+	edits := map[string][]string{"jira": {"file:jira-key", "file:other"}, "ntfy": {`"Topic":"plain:(hidden)"`, `"Topic":"other"`}}
 	atEach(t, pagingTypes, site{}, func(v *vendorSite, name string) {
 		v.group.Raise(diskFull)
 		v.wantEvents("the raise", 1)
@@ -178,7 +186,7 @@ func TestThePreviewOfAChangeToATypeWarnsOfNoLoss_Slow(t *testing.T) {
 				v.group.Raise(diskFull)
 				v.wantEvents("the raise", 1)
 
-				text := strings.Replace(v.settingsOf("primary").Text, v.entry, printedRecipe(t, name).atVendorHost(t), 1)
+				text := strings.Replace(v.settingsOf("primary").Text, v.shownEntry(), printedRecipe(t, name).atVendorHost(t), 1)
 				preview, err := v.operator("primary").Simulate(v.t.Context(), []byte(text), v1.SimulateQuery{})
 				if err != nil {
 					v.t.Fatal(err)
