@@ -1,9 +1,13 @@
 package publishertest
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"io"
+	"maps"
+	"net"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -15,29 +19,34 @@ import (
 
 // The default limits of an ntfy server.
 const (
-	ntfyMessageBytes   = 4096 // a message of this size is already an attachment
-	ntfyBodyBytes      = 2 * ntfyMessageBytes
-	ntfyBurst          = 60
-	ntfyRefillInterval = 5 * time.Second
+	ntfyMessageBytes    = 4096 // a message of this size is already an attachment
+	ntfyBodyBytes       = 2 * ntfyMessageBytes
+	ntfyBurst           = 60
+	ntfyRefillInterval  = 5 * time.Second
+	ntfyFailedLogons    = 30
+	ntfyForgiveInterval = time.Minute
 )
 
 // NtfySetup configures a simulated ntfy server. The zero value has ntfy's default settings.
 type NtfySetup struct {
-	Token      string // required as "Authorization: Bearer TOKEN"; if empty, anybody may publish
-	DailyLimit int    // messages in a UTC day, 250 at ntfy.sh without a paid plan; 0 means no limit
+	// Tokens has the topic to which each token may publish. Without any, everybody may publish.
+	Tokens     map[string]string
+	DailyLimit int // messages in a UTC day, 250 at ntfy.sh without a paid plan; 0 means no limit
 }
 
-// Ntfy simulates an ntfy server without attachments, which accepts JSON at its root. It allows a
-// burst of 60 requests, and then one every 5 seconds. It is safe for concurrent use.
+// Ntfy simulates an ntfy server without attachments, which accepts JSON at its root. It allows
+// each client address a burst of 60 requests, and then one every 5 seconds. It also allows it 30 failed
+// logons, and then one a minute. Beyond that, even its valid tokens get 429. It is safe for concurrent use.
 type Ntfy struct {
 	*Receiver
 	eventsOnly
-	setup NtfySetup
 
-	limitsMu  sync.Mutex // guards the fields below
-	fullAt    time.Time  // when the token bucket for requests will be full again
-	day       time.Time  // the day that sentToday counts
-	sentToday int
+	limitsMu         sync.Mutex // guards the fields below
+	setup            NtfySetup
+	requests, logons ntfyLimit
+	failedLogons     int
+	day              time.Time // the day that sentToday counts
+	sentToday        int
 }
 
 // Notification is a message as the subscribers of an ntfy topic receive it.
@@ -54,7 +63,12 @@ type Notification struct {
 
 // NewNtfy returns a simulated server. Call Serve to start it.
 func NewNtfy(setup NtfySetup) *Ntfy {
-	n := &Ntfy{setup: setup}
+	setup.Tokens = maps.Clone(setup.Tokens)
+	n := &Ntfy{
+		setup:    setup,
+		requests: ntfyLimit{burst: ntfyBurst, interval: ntfyRefillInterval, fullAt: map[string]time.Time{}},
+		logons:   ntfyLimit{burst: ntfyFailedLogons, interval: ntfyForgiveInterval, fullAt: map[string]time.Time{}},
+	}
 	n.Receiver = New(Options{dialect: n, path: "/", maxBodyBytes: ntfyBodyBytes})
 	return n
 }
@@ -71,32 +85,62 @@ func (n *Ntfy) Notifications() []Notification {
 	return all
 }
 
+// SetToken lets a token publish to a topic. An empty topic revokes the token.
+func (n *Ntfy) SetToken(token, topic string) {
+	n.limitsMu.Lock()
+	defer n.limitsMu.Unlock()
+	n.setup.Tokens[token] = topic
+}
+
+// FailedLogons returns the number of requests with an unknown or revoked token.
+func (n *Ntfy) FailedLogons() int {
+	n.limitsMu.Lock()
+	defer n.limitsMu.Unlock()
+	return n.failedLogons
+}
+
+// checkAccess checks the token before the body, and the right to the topic after it.
 func (n *Ntfy) checkAccess(r *http.Request) (int, string) {
-	authorization := r.Header.Get("Authorization")
-	scheme, _, _ := strings.Cut(authorization, " ")
-	hasCredentials := scheme == "Bearer" || scheme == "Basic"
-	authorized := n.setup.Token == "" || authorization == "Bearer "+n.setup.Token
+	body, _ := io.ReadAll(r.Body) // a broken body is invalid
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	notification, invalid := ReadNotification(r.URL.EscapedPath(), body)
+	client, _, _ := net.SplitHostPort(r.RemoteAddr)
+	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+
+	n.limitsMu.Lock()
+	defer n.limitsMu.Unlock()
+	hasUsers := len(n.setup.Tokens) > 0
+	logsOn := hasUsers && (scheme == "Bearer" || scheme == "Basic")
 	switch {
-	case hasCredentials && !authorized:
+	case logsOn && !n.logons.allows(client):
+		return http.StatusTooManyRequests, "42909 too many failed logons"
+	case logsOn && n.setup.Tokens[token] == "":
+		n.logons.take(client)
+		n.failedLogons++
 		return http.StatusUnauthorized, "40101 wrong credentials"
-	case !n.allowRequest():
+	case !n.requests.allows(client):
 		return http.StatusTooManyRequests, "42901 too many requests"
-	case !authorized:
+	}
+	n.requests.take(client)
+	if hasUsers && invalid == nil && n.setup.Tokens[token] != notification.Topic {
 		return http.StatusForbidden, "40301 no access to the topic"
 	}
 	return 0, ""
 }
 
-// allowRequest takes a token from the bucket, and reports whether there was one.
-func (n *Ntfy) allowRequest() bool {
-	n.limitsMu.Lock()
-	defer n.limitsMu.Unlock()
-	timeToFill := max(time.Until(n.fullAt), 0) + ntfyRefillInterval
-	if timeToFill > ntfyBurst*ntfyRefillInterval {
-		return false
-	}
-	n.fullAt = time.Now().Add(timeToFill)
-	return true
+// ntfyLimit is a token bucket for each client address.
+type ntfyLimit struct {
+	burst    int
+	interval time.Duration        // in which one token returns
+	fullAt   map[string]time.Time // when the client's bucket will be full again
+}
+
+func (l ntfyLimit) allows(client string) bool {
+	return time.Until(l.fullAt[client]) <= time.Duration(l.burst-1)*l.interval
+}
+
+func (l ntfyLimit) take(client string) {
+	l.fullAt[client] = time.Now().Add(max(time.Until(l.fullAt[client]), 0) + l.interval)
 }
 
 // allowMessage counts a message, and reports whether it is within the daily limit.

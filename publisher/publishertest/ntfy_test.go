@@ -30,7 +30,7 @@ func TestNtfyReadsJSONOnlyAtItsRoot(t *testing.T) {
 }
 
 func TestNtfyRefusesFaultyRequests(t *testing.T) {
-	server := publishertest.NewNtfy(publishertest.NtfySetup{Token: "tk_right"})
+	server := publishertest.NewNtfy(publishertest.NtfySetup{Tokens: map[string]string{"tk_right": "scom", "tk_other": "erp"}})
 	withMessage := func(size int) string { return `{"topic":"scom","message":"` + strings.Repeat("x", size) + `"}` }
 	for body, code := range map[string]string{
 		`[{"topic":"scom"}]`:              "40024",
@@ -46,6 +46,22 @@ func TestNtfyRefusesFaultyRequests(t *testing.T) {
 	wantAnswer(t, postJSON(server, "/", "Bearer tk_right", withMessage(8192)), http.StatusRequestEntityTooLarge, "")
 	wantAnswer(t, postJSON(server, "/", "Bearer tk_wrong", withMessage(1)), http.StatusUnauthorized, "40101")
 	wantAnswer(t, postJSON(server, "/", "tk_right", withMessage(1)), http.StatusForbidden, "40301")
+	wantAnswer(t, postJSON(server, "/", "Bearer tk_other", withMessage(1)), http.StatusForbidden, "40301")
+}
+
+func TestNtfyLocksOutTheValidTokensOfAnAddressAfterFailedLogons(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const body = `{"topic":"scom"}`
+		server := publishertest.NewNtfy(publishertest.NtfySetup{Tokens: map[string]string{"tk_right": "scom"}})
+		for range 30 {
+			wantAnswer(t, postJSON(server, "/", "Bearer tk_wrong", body), http.StatusUnauthorized, "40101")
+		}
+		wantAnswer(t, postJSON(server, "/", "Bearer tk_right", body), http.StatusTooManyRequests, "42909")
+		synctest.Sleep(time.Minute)
+		wantAnswer(t, postJSON(server, "/", "Bearer tk_right", body), http.StatusOK, "")
+		wantAnswer(t, postJSON(server, "/", "Bearer tk_wrong", body), http.StatusUnauthorized, "40101")
+		wantAnswer(t, postJSON(server, "/", "Bearer tk_right", body), http.StatusTooManyRequests, "42909")
+	})
 }
 
 func TestNtfyLimitsBurstsAndDays(t *testing.T) {

@@ -168,6 +168,8 @@ func TestAnotherTopicOrJiraKeyGetsTheOpenAlerts_Slow(t *testing.T) {
 		}
 		if v.jira != nil {
 			v.jira.Configure(publishertest.JiraSetup{Key: otherJiraKey})
+		} else {
+			v.ntfy.SetToken(ntfyToken, "other")
 		}
 		v.change("primary", edits[name]...)
 		v.wantEvents("the change", 2)

@@ -68,7 +68,10 @@ func findRecipe(all []recipe, name string) recipe {
 // vendorHost replaces the server in each recipe. It exists only on the network in memory.
 const vendorHost = "vendor.test"
 
-const ntfyToken = "tk_simulated"
+const (
+	ntfyToken = "tk_simulated"
+	ntfyTopic = "scom"
+)
 
 // recipeSecrets are the files that the recipes name.
 var recipeSecrets = map[string]string{
@@ -206,7 +209,7 @@ func (v *vendorSite) standIn(r recipe) {
 		v.jira = publishertest.NewJira()
 		v.server = v.jira.Receiver
 	case "ntfy":
-		v.ntfy = publishertest.NewNtfy(publishertest.NtfySetup{Token: ntfyToken})
+		v.ntfy = publishertest.NewNtfy(publishertest.NtfySetup{Tokens: map[string]string{ntfyToken: ntfyTopic}})
 		v.server = v.ntfy.Receiver
 	case "google-chat":
 		space := publishertest.NewGoogleChat()
