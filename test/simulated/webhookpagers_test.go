@@ -276,8 +276,8 @@ func (v *vendorSite) postTestEvent(name string) alert.Delivery {
 	return delivery
 }
 
-func TestATestEventReadsAsATestAndPagesNobody(t *testing.T) {
-	want := map[string]string{"jira": "", "ntfy": "priority-2", "google-chat": "Test", "mattermost": "Test"}
+func TestATestEventReadsAsATestAndOpensNoAlert(t *testing.T) {
+	want := map[string]string{"jira": "", "ntfy": "priority-5", "google-chat": "Test", "mattermost": "Test"}
 	atEach(t, formerWebhooks, site{}, func(v *vendorSite, name string) {
 		if delivery := v.postTestEvent(name); delivery.Err != nil || len(v.server.Received()) != 1 {
 			v.t.Fatalf("got %+v, want it accepted", delivery)
