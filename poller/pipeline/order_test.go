@@ -47,7 +47,10 @@ func atEachQueue(t *testing.T, prepare func(*rig), test func(*testing.T, *rig)) 
 func (r *rig) raiseNamed(from, to int, name string, severity alert.Severity) {
 	for n := from; n < to; n++ {
 		now := r.scom.now()
-		r.scom.put(alert.Alert{ID: id(n), TimeAdded: now, LastModified: now, Name: name, Severity: severity, IsMonitorAlert: true}, 0)
+		r.scom.put(alert.Alert{
+			ID: id(n), TimeAdded: now, LastModified: now, Name: name, ObjectDisplayName: strconv.Itoa(n),
+			Severity: severity, IsMonitorAlert: true,
+		}, 0)
 	}
 }
 

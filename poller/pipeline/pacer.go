@@ -16,6 +16,10 @@ const (
 	maxPacerBytes = 16 << 20
 )
 
+// restOfPollTimeout is how long the pacer waits for the rest of a poll, where people read ends. SCOM
+// returns rows in any order, so a fault's close may follow its return.
+const restOfPollTimeout = 3 * time.Second
+
 // pacer sits between the reader and the sender, if events may have to queue (Pipeline.hasPacer). It
 // collects the reader's work, and fills one batch at the moment when the next request is allowed. So
 // the most urgent events go first (pacer_order.go), and alerts that had to wait are sent together.
@@ -27,8 +31,9 @@ type pacer struct {
 	order    order
 
 	corrections  []ledger.Last // these need no request, and may overtake the waiting items
-	waiting      []pacerItem   // in the order in which they were read
+	waiting      []pacerItem   // in the order in which they were read, but see placeOf
 	waitingBytes int           // total size of the waiting events
+	restOfPollAt time.Time     // end of the restOfPollTimeout; zero if the last poll is complete
 }
 
 // pacerItem is one element of the reader's work. Exactly one of its pointers is set.
@@ -78,13 +83,16 @@ func (c *pacer) run(ctx context.Context) {
 	for {
 		var nextRequest <-chan time.Time
 		if b != nil && len(c.waiting) > 0 {
-			wait := c.pipeline.pace.Delay()
+			paceDelay := c.pipeline.pace.Delay()
+			wait := max(paceDelay, time.Until(c.restOfPollAt))
 			if wait == 0 || c.waiting[0].event == nil {
 				c.out.work <- c.fillBatch(b, wait == 0) // never blocks: there is only one batch
 				b = nil
 				continue
 			}
-			c.pipeline.live.onRateLimited(rateLimit{label: c.pipeline.cfg.DestinationLabel, paced: true}, wait)
+			if paceDelay > 0 {
+				c.pipeline.live.onRateLimited(rateLimit{label: c.pipeline.cfg.DestinationLabel, paced: true}, wait)
+			}
 			nextRequest = time.After(wait)
 		}
 
@@ -120,11 +128,15 @@ func (c *pacer) collect(w work) {
 			e.Body = bytes.Clone(e.Body)
 			c.add(&e)
 		}
+		if len(b.events) > 0 && c.restOfPollAt.IsZero() && c.pipeline.policy.PeopleReadEnds() {
+			c.restOfPollAt = time.Now().Add(restOfPollTimeout)
+		}
 		c.in.free <- b // never blocks: the channel fits all batches
 	}
 	if w.result == nil {
 		return
 	}
+	c.restOfPollAt = time.Time{}
 
 	// fillBatch also drops withdrawn events, but it is not called during an outage. Without this
 	// call, withdrawn events would then fill the queue, and keep new events out.
@@ -145,7 +157,7 @@ func (c *pacer) add(e *alert.Event) {
 	c.waitingBytes += len(e.Body)
 	item := c.predecessor(e)
 	if item == nil || item.event == nil || item.event.ID != e.ID || !item.event.Minor {
-		c.waiting = append(c.waiting, pacerItem{event: e, rank: c.rankOf(e)})
+		c.waiting = slices.Insert(c.waiting, c.placeOf(e), pacerItem{event: e, rank: c.rankOf(e)})
 		return
 	}
 	old := item.event
@@ -157,6 +169,21 @@ func (c *pacer) add(e *alert.Event) {
 		e.Reminder = true
 	}
 	*item = pacerItem{event: e, rank: c.rankOf(e)}
+}
+
+// placeOf returns the index at which a new event waits. That is the last, except that an end goes
+// before the later changes of other alerts with its key, which may have been read first.
+func (c *pacer) placeOf(e *alert.Event) int {
+	place := len(c.waiting)
+	if e.Key == "" || !c.pipeline.policy.IsEndState(e.State) {
+		return place
+	}
+	for i := place - 1; i >= 0 && c.waiting[i].id() != e.ID; i-- {
+		if other := c.waiting[i].event; other != nil && other.Key == e.Key && other.LastModified >= e.LastModified {
+			place = i
+		}
+	}
+	return place
 }
 
 // predecessor returns the last waiting item of e's incident. It returns nil if there is none, or if

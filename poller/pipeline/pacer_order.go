@@ -121,7 +121,7 @@ func (c *pacer) rankRuleFailures() {
 // once, so that the others can still be overtaken or withdrawn.
 func (c *pacer) chooseEvents(b *batch) {
 	p := c.pipeline
-	if p.policy.IsPager() && !p.policy.OnlyShowsMessages() {
+	if p.policy.IsPager() && !p.policy.PeopleReadEnds() {
 		c.rankSilencing()
 	}
 	c.rankRuleFailures()

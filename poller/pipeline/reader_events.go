@@ -3,6 +3,7 @@ package pipeline
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
@@ -88,6 +89,9 @@ func (r *reader) annotateEvent(event *alert.Event, row *row, requested bool) {
 		event.Released = !policy.IsOpen(row.known.Last) && r.query.mutes.hasReleased(row.Alert)
 		identity := cmp.Or(row.watch.sentOrZero().identity, r.pipeline.encoder.Identity(row.Alert))
 		event.Key = r.pipeline.encoder.Key(identity)
+		if event.Key == "" && policy.PeopleReadEnds() { // people take alerts with the same title for one fault
+			event.Key = strings.Join([]string{row.Name, row.PrincipalName, row.ObjectPath, row.ObjectDisplayName}, "\n")
+		}
 	}
 }
 

@@ -269,7 +269,7 @@ func (s *sender) prepareBatch(ctx context.Context, b *batch) ([]alert.Event, err
 	if err := s.prepareEvents(ctx, b.events); err != nil {
 		return nil, err
 	}
-	events, replaced := s.retryQueue.QueueBehindRejected(b.events)
+	events, replaced := s.retryQueue.QueueBehindRejected(b.events, time.Now())
 	s.pipeline.discard(s.inFlight, replaced...)
 	s.addRecordOnly(b.recordOnly)
 	s.uncommitted.corrections = append(s.uncommitted.corrections, b.corrections...)

@@ -145,9 +145,12 @@ func (q *RetryQueue) AwaitRecovery(events []alert.Event, now time.Time) {
 	}
 }
 
-// QueueBehindRejected queues the events whose alert already has an event in the queue. It returns
-// the other events, reusing the slice, and the queued versions that the new events have replaced.
-func (q *RetryQueue) QueueBehindRejected(events []alert.Event) (unqueued []alert.Event, replaced []alert.Version) {
+// QueueBehindRejected queues the events whose alert already has an event in the queue, or that must
+// follow a queued end. It returns the other events, reusing the slice, and the queued versions that
+// the new events have replaced.
+func (q *RetryQueue) QueueBehindRejected(
+	events []alert.Event, now time.Time,
+) (unqueued []alert.Event, replaced []alert.Version) {
 	if q.eventCount == 0 {
 		return events, nil
 	}
@@ -156,11 +159,30 @@ func (q *RetryQueue) QueueBehindRejected(events []alert.Event) (unqueued []alert
 		if x := q.byID[e.ID]; x != nil {
 			replaced = append(replaced, q.dropReplaced(x, &e)...)
 			q.enqueue(x, e)
+		} else if q.endBefore(&e) != nil {
+			q.AwaitRecovery([]alert.Event{e}, now)
 		} else {
 			unqueued = append(unqueued, e)
 		}
 	}
 	return unqueued, replaced
+}
+
+// endBefore returns an earlier entry that ends the event's incident and only waits for the
+// destination, or nil. Sent after the event, that end would say that a lasting fault is over.
+func (q *RetryQueue) endBefore(e *alert.Event) *entry {
+	for _, x := range q.entries {
+		if e.Key == "" || x.id == e.ID {
+			break
+		}
+		last := &x.events[len(x.events)-1]
+		ends := last.State == alert.StateClosed || last.IsResolve
+		isBlameless := alert.MeansUnavailable(x.rejection.Status) || x.rejection.Status == http.StatusUnauthorized
+		if ends && x.awaitsRecovery && isBlameless && last.Key == e.Key {
+			return x
+		}
+	}
+	return nil
 }
 
 // dropReplaced drops the entry's last events if next makes them obsolete. It does so only if the

@@ -86,7 +86,7 @@ func TestNothingIsParkedWhileNoOtherAlertIsAccepted(t *testing.T) {
 func TestLaterVersionsWaitBehindARefusedOne(t *testing.T) {
 	r := newRig(t)
 	r.Add(event(1, 1000), alert.Rejection{Status: 500}, r.now)
-	if free, _ := r.QueueBehindRejected([]alert.Event{event(1, 2000), event(2, 3000)}); len(free) != 1 || free[0].LastModified != 3000 {
+	if free, _ := r.QueueBehindRejected([]alert.Event{event(1, 2000), event(2, 3000)}, r.now); len(free) != 1 || free[0].LastModified != 3000 {
 		t.Errorf("%+v pass, want only the other alert", free)
 	}
 	r.acceptOther()
@@ -144,5 +144,23 @@ func TestAnAcceptedRetryClearsTheProofsOfTheSameOutage(t *testing.T) {
 	r.retry(nil)
 	if _, actions := r.retry(&why); len(actions) > 0 {
 		t.Errorf("got %+v when the outage came back", actions)
+	}
+}
+
+func TestAFaultsReturnFollowsItsWaitingCloseButNotForever(t *testing.T) {
+	for status, want := range map[int]int{401: 10, 503: 10, 403: 1, 500: 1} {
+		r := newRig(t)
+		closed, returned := event(1, 1000), event(2, 2000)
+		closed.State, closed.Key, returned.Key = alert.StateClosed, "fault", "fault"
+		r.AwaitRecovery([]alert.Event{closed, returned}, r.now)
+		outage := &alert.Outage{Status: status, Suspects: []alert.Rejection{{ID: closed.ID, Status: status, Unproven: true}}}
+		probes := 0
+		for next := closed; next.ID == closed.ID && probes < 100; probes++ {
+			r.StartProbing(outage, r.now, 0)
+			next = r.Due(r.now, true)[0]
+		}
+		if probes != want {
+			t.Errorf("HTTP %d: the return is tried after %d probes of the close, want %d", status, probes, want)
+		}
 	}
 }

@@ -122,13 +122,21 @@ func (q *RetryQueue) dueProbe(now time.Time) []*entry {
 	if len(list) == 0 || !q.probing {
 		return list[:min(len(list), 1)]
 	}
-	x := slices.MinFunc(list, func(a, b *entry) int {
+	x := slices.MinFunc(slices.DeleteFunc(list, q.yieldsToEnd), func(a, b *entry) int {
 		return cmp.Or(a.probes-b.probes, cmp.Compare(b.events[0].LastModified, a.events[0].LastModified))
 	})
 	if now.Before(q.nextUntriedProbe) || x.probes > 0 && now.Before(q.nextProbe) {
 		return nil
 	}
 	return []*entry{x}
+}
+
+// yieldsToEnd reports whether the entry must not be a probe yet, because it could overtake the end of
+// an earlier alert of its incident. It gets a turn now and then, in case that end causes the failures.
+func (q *RetryQueue) yieldsToEnd(x *entry) bool {
+	const probesPerTurn = 10
+	end := q.endBefore(&x.events[0])
+	return end != nil && end.probes < probesPerTurn*(x.probes+1)
 }
 
 // Observe evaluates the post of the events that Due returned, and must be called after OnPosted.
@@ -319,7 +327,9 @@ func (q *RetryQueue) HasProbe() bool {
 // HasUntriedProbe reports whether an ambiguous outage is in progress, and the queue has an event
 // that has not been posted as a probe yet.
 func (q *RetryQueue) HasUntriedProbe() bool {
-	return q.probing && slices.ContainsFunc(q.entries, func(x *entry) bool { return x.awaitsRecovery && x.probes == 0 })
+	return q.probing && slices.ContainsFunc(q.entries, func(x *entry) bool {
+		return x.awaitsRecovery && x.probes == 0 && !q.yieldsToEnd(x)
+	})
 }
 
 // DefersSelfEvents reports whether the connector's own alarms and heartbeats must wait. They wait
