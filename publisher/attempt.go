@@ -292,8 +292,10 @@ func (a *attempt) outage(ctx context.Context) *alert.Outage {
 			outage.Recovered = a.recovered
 		} else if pause := last.result.logonPause; pause != nil {
 			outage.Recovered = pause.Lifted
-			outage.LogOn = pause.Rejection.Count + 1
 			outage.HoldsOneAlert = pause.HoldsOneAlert
+			if !pause.IsKey {
+				outage.LogOn = pause.Rejection.Count + 1
+			}
 		}
 	}
 	if outage.Err == nil {

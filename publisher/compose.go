@@ -66,7 +66,12 @@ func (a *attempt) sendPiece(ctx context.Context, ep *endpoint, piece []int, time
 		delete(ep.progress, first)
 	}
 	for i := ep.progress[first]; ; i++ {
-		out := a.send(ctx, ep, []alert.Event{{Body: bodies[i]}}, []int{0}, timeout)
+		request := alert.Event{Body: bodies[i]}
+		if len(piece) == 1 { // a pause may apply to single events
+			request.Version = first
+			request.Kind = a.batch[piece[0]].Kind
+		}
+		out := a.send(ctx, ep, []alert.Event{request}, []int{0}, timeout)
 		if out.class != classAccepted {
 			out.partial = i > 0
 			return out

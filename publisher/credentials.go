@@ -43,7 +43,18 @@ func Test(ctx context.Context, cfg Config) (TestResult, error) {
 	case out.class == classAccepted:
 		return TestResult{Verified: true}, nil
 	}
-	return TestResult{Outage: ep.outage(out), SecretRejected: out.rejectsSecret(cfg.Endpoints[0])}, nil
+	return TestResult{Outage: ep.outage(out), SecretRejected: ep.rejectsSecret(out)}, nil
+}
+
+// Probe implements pipeline.Sink. Its timeout is short, because a new alert would wait for it.
+func (d *Destination) Probe(ctx context.Context) bool {
+	if !d.format.AcceptsEmpty && d.format.Probe.Body == "" {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, halfOpenTimeout)
+	defer cancel()
+	out, _ := d.endpoints[0].test(ctx, d.cfg, &d.format)
+	return out.class == classAccepted
 }
 
 // test sends the test request that suits the destination's Kind. conclusive reports whether real
@@ -81,14 +92,14 @@ func (r result) rejectsAll() bool {
 
 // rejectsSecret reports whether the endpoint, its proxy or its token endpoint has rejected a
 // secret.
-func (r result) rejectsSecret(cfg EndpointConfig) bool {
+func (ep *endpoint) rejectsSecret(r result) bool {
 	switch r.status {
 	case http.StatusUnauthorized, http.StatusProxyAuthRequired:
 		return true
-	case http.StatusBadRequest: // PagerDuty's and Slack's status for a wrong key, which their Sessions recognise
+	case http.StatusBadRequest, http.StatusUnprocessableEntity: // some vendors' status for a wrong key; their Sessions know
 		return r.class == classDown
 	case http.StatusNotFound, http.StatusGone:
-		return cfg.URLSecret != "" && !r.isHTML
+		return ep.hasSecretURL && !r.isHTML
 	}
 	return r.label == labelAuth && !r.isHTML && r.cause != CauseOAuthServer
 }
@@ -107,11 +118,11 @@ func (d *Destination) LastOK(url string) time.Time {
 
 // SecretRejected reports whether, at every endpoint, the last delivery failed because of a secret.
 func (d *Destination) SecretRejected() bool {
-	for i, ep := range d.endpoints {
+	for _, ep := range d.endpoints {
 		ep.mu.Lock()
 		last := ep.health.failure
 		ep.mu.Unlock()
-		if !last.rejectsSecret(d.cfg.Endpoints[i]) {
+		if !ep.rejectsSecret(last) {
 			return false
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lockout"
 	"scomconnector/poller/kit/redact"
 )
 
@@ -35,6 +38,11 @@ type endpoint struct {
 	sessionSecrets []string
 	session        Session
 	isLAM          bool // see RequestFormat.IsLAM
+
+	guard        *lockout.Guard
+	destination  string // its name
+	key          string // all configured secrets but passwords, so that a change ends their pause; may be empty
+	hasSecretURL bool
 
 	acceptedRequests atomic.Uint64
 
@@ -80,6 +88,9 @@ func newEndpoint(cfg EndpointConfig, destCfg Config, conns *connSet) (*endpoint,
 		progress:       composeProgress{},
 		isLAM:          destCfg.Kind.RequestFormat().IsLAM,
 		connectTimeout: destCfg.ConnectTimeout,
+		guard:          destCfg.Lockout,
+		destination:    destCfg.Name,
+		hasSecretURL:   cfg.URLSecret != "",
 	}
 	if u := target.User; u != nil && ep.user == "" {
 		ep.user = u.Username()
@@ -108,10 +119,6 @@ func newEndpoint(cfg EndpointConfig, destCfg Config, conns *connSet) (*endpoint,
 	ep.certs.host = target.Hostname()
 	_, _ = ep.certs.refresh() // for a request without a delivery, such as a test; a delivery reports any error
 	ep.transport = ep.newTransport(destCfg, target.Hostname())
-	ep.transport.guarded.Server = destCfg.Name + "/" + ep.name
-	ep.transport.guarded.IsWebPage = func(contentType string, body []byte) bool {
-		return detectBodyKind(contentType, body) == bodyHTML
-	}
 
 	ep.session, err = destCfg.Kind.Open(SessionConfig{
 		URL:          target,
@@ -122,6 +129,9 @@ func newEndpoint(cfg EndpointConfig, destCfg Config, conns *connSet) (*endpoint,
 	if err != nil {
 		return nil, err
 	}
+	keys := slices.Concat(ep.session.Secrets(), cfg.secretsIn(target), destCfg.SecretKeys, []string{ep.user})
+	slices.Sort(keys)
+	ep.key = strings.Join(keys, "")
 	if s, ok := ep.session.(*oauthSession); ok && s.tokenURL.Hostname() != target.Hostname() {
 		ep.tokenServer = s.tokenURL
 	}

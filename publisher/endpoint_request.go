@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/kit/lockout"
 	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/kit/redact"
 )
@@ -56,14 +55,16 @@ func (ep *endpoint) post(
 func (ep *endpoint) postOnce(
 	ctx context.Context, format *RequestFormat, batch []alert.Event, pick []int, timeout time.Duration,
 ) (out result, shouldRetry bool) {
-	header, out, ok := ep.sign(ctx, timeout)
-	if !ok {
+	var only *alert.Event
+	if len(pick) == 1 {
+		only = &batch[pick[0]]
+	}
+	header, logon, out := ep.beginLogon(ctx, http.MethodPost, only, timeout)
+	if header == nil {
 		return out, false
 	}
+	defer func() { out = logon.finish(out, shouldRetry) }()
 
-	if ep.user != "" && len(pick) == 1 && !batch[pick[0]].ID.IsZero() {
-		ctx = lockout.WithSubject(ctx, batch[pick[0]].ID.String())
-	}
 	watch := newWatchdog(ctx, ep.connectTimeout, timeout)
 	defer watch.stop()
 	body := newPayload(format, batch, pick, watch.progress)
@@ -116,9 +117,6 @@ func (ep *endpoint) newRequest(watch *watchdog, method string, header http.Heade
 		return nil, err
 	}
 	req.Header = header
-	if ep.user != "" {
-		req.SetBasicAuth(ep.user, ep.password)
-	}
 	return req, nil
 }
 
@@ -185,10 +183,11 @@ func (ep *endpoint) transportFailure(watch *watchdog, err error) result {
 func (ep *endpoint) get(
 	ctx context.Context, query url.Values, timeout time.Duration, read func(*http.Response, func()) error,
 ) (out result, responded bool) {
-	header, out, ok := ep.sign(ctx, timeout)
-	if !ok {
+	header, logon, out := ep.beginLogon(ctx, http.MethodGet, nil, timeout)
+	if header == nil {
 		return out, false
 	}
+	defer func() { out = logon.finish(out, false) }()
 
 	watch := newWatchdog(ctx, ep.connectTimeout, timeout)
 	defer watch.stop()

@@ -138,8 +138,8 @@ type Classification struct {
 	// repeated once.
 	CredentialsExpired bool
 	// RejectsAll is set if no event would be accepted, as with a wrong key. There is then no
-	// search, and no event is blamed or counted as done. It is ignored for a 401 to an endpoint
-	// with a user name.
+	// search, and no event is blamed or counted as done. It is ignored for a 403, and for a 401 to an
+	// endpoint with a user name.
 	RejectsAll bool
 	// Pause stops all posts for some minutes, because the request may have had an effect that each
 	// retry would repeat. It requires RejectsAll.
@@ -158,7 +158,9 @@ type SignError struct {
 	Cause   alert.Cause // empty if unknown
 	Err     error       // the underlying error or the server's message; may be nil
 	// Transient is set if the failure may end without intervention.
-	Transient  bool
+	Transient bool
+	// IsRejected is set if the logon server rejects the client, so that a quick retry is useless.
+	IsRejected bool
 	retryAfter time.Duration // the pause that the logon server requested
 }
 

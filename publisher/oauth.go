@@ -256,6 +256,7 @@ func (s *oauthSession) explainRejection(rejection *oauth2.RetrieveError) *SignEr
 	case rejection.ErrorCode != "", status == http.StatusUnauthorized:
 		signErr.Summary = "the client is rejected"
 		signErr.Cause = CauseOAuthClient
+		signErr.IsRejected = true
 	default:
 		signErr.Summary = "TokenUrl returns no token"
 	}

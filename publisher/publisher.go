@@ -36,7 +36,7 @@ type Config struct {
 	// Wait.
 	MaxRequestsPerMinute int
 	Paces                *retry.RateLimiters
-	// Lockout pauses the requests of a rejected account. It may be nil.
+	// Lockout pauses the requests with a rejected password or key. It may be nil.
 	Lockout *lockout.Guard
 	// Dial replaces the network in tests.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -191,8 +191,11 @@ func (d *Destination) Publish(ctx context.Context, batch []alert.Event, o alert.
 	return a.delivery(ctx)
 }
 
-// EndPause lets the next request pass despite a Classification.Pause.
-func (d *Destination) EndPause() { d.pauseEndRequested.Store(true) }
+// EndPause lets the next request pass despite a Classification.Pause or a rejected key.
+func (d *Destination) EndPause() {
+	d.pauseEndRequested.Store(true)
+	d.cfg.Lockout.AllowKeys(d.cfg.Name)
+}
 
 // IsRejectionProven reports whether the endpoint of a rejection has accepted another request since,
 // which proves that the event was at fault. It returns false for an unknown endpoint.

@@ -68,6 +68,8 @@ type result struct {
 	isPlainText   bool   // the response is not HTML, not JSON and not empty
 	failureMarker string // see Response.FailureMarker
 
+	rejectsLogon bool // counts towards a pause; see logon.go
+
 	unsent   bool // the request was not sent, because an earlier request's pause still lasts
 	repeated bool // the request was sent twice, and the first may have been accepted
 	partial  bool // an earlier request for the same event was accepted
@@ -81,7 +83,7 @@ type result struct {
 
 	retryAfter time.Duration        // the pause before the next request; a server can request up to maxRetryAfter
 	notBefore  time.Time            // the end of a Classification.Pause
-	logonPause *lockout.PausedError // nil unless the account is paused
+	logonPause *lockout.PausedError // nil unless the password or key is paused
 	latency    time.Duration
 
 	endpointName string // for the remedy of cause

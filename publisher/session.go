@@ -29,11 +29,12 @@ func (ep *endpoint) sign(ctx context.Context, timeout time.Duration) (header htt
 
 	if signErr, isSignErr := errors.AsType[*SignError](err); isSignErr {
 		out = result{
-			label:      labelAuth,
-			summary:    signErr.Summary,
-			cause:      signErr.Cause,
-			err:        ep.secrets().HideError(signErr.Err),
-			retryAfter: signErr.retryAfter,
+			label:        labelAuth,
+			summary:      signErr.Summary,
+			cause:        signErr.Cause,
+			err:          ep.secrets().HideError(signErr.Err),
+			retryAfter:   signErr.retryAfter,
+			rejectsLogon: signErr.IsRejected,
 		}
 		if signErr.Transient {
 			out.label = labelServerError
@@ -70,6 +71,7 @@ func (ep *endpoint) classifyResponse(res *http.Response, body, sentEvent []byte)
 	if verdict.Accepted {
 		return result{class: classAccepted, label: labelAccepted, status: res.StatusCode, isHTML: out.isHTML, receipt: body}, false
 	}
+	out.rejectsLogon = out.deniesAccess()
 	if ep.isLAM {
 		return out, false
 	}
@@ -95,11 +97,13 @@ func (ep *endpoint) classifyResponse(res *http.Response, body, sentEvent []byte)
 		out.class = classUnclear
 		out.label = labelNotAccepted
 	}
-	// A rejection of a user name still leads to a search for a bad event. Otherwise the retries of
-	// one bad event could get the account paused.
-	isAccountRejected := ep.user != "" && out.deniesAccess()
-	if verdict.RejectsAll && !isAccountRejected {
+	// A 403 or the rejection of a user name still leads to a search for a bad event. Otherwise the
+	// retries of one bad event could get all requests paused.
+	mayConcernEvent := out.deniesAccess() && (ep.user != "" || out.status == http.StatusForbidden)
+	if verdict.RejectsAll && !mayConcernEvent {
 		out.class = classDown
+		isWrongKey := ep.password == "" && sentEvent != nil && ep.rejectsSecret(out)
+		out.rejectsLogon = out.rejectsLogon || isWrongKey
 	}
 	out.cause = ep.cause(out.cause)
 	out.endpointName = ep.name
@@ -120,8 +124,8 @@ func (ep *endpoint) cause(c alert.Cause) alert.Cause {
 	return c.ForNonLAM()
 }
 
-// explainError returns the result for a request that failed without a response, or whose account is
-// rejected or paused.
+// explainError returns the result for a request that failed without a response, or whose account at
+// the proxy is paused.
 func (ep *endpoint) explainError(err error) result {
 	out := explainNetworkError(err, ep.connectTimeout)
 	if ep.proxy != nil && out.cause == alert.CauseEndpointPortClosed { // only the proxy is dialled
@@ -130,20 +134,8 @@ func (ep *endpoint) explainError(err error) result {
 	out.cause = ep.cause(out.cause)
 	out.endpointName = ep.name
 
-	if rejected, ok := errors.AsType[*lockout.RejectedError](err); ok {
-		out, _ = ep.classifyResponse(&http.Response{
-			StatusCode: rejected.Status,
-			Header:     rejected.Header,
-		}, rejected.Body, nil)
-		out.responseText = quoteResponse(rejected.Body, out.isHTML, out.status, ep.secrets())
-	}
-	if paused, ok := errors.AsType[*lockout.PausedError](err); ok {
-		out.class = classDown
-		out.paused = true
-		out.retryAfter = time.Until(paused.Until)
-		out.unsent = !paused.Sent
-		out.logonPause = paused
-		out.summary += paused.Suffix()
+	if pause, ok := errors.AsType[*lockout.PausedError](err); ok {
+		return out.withPause(pause)
 	}
 	return out
 }

@@ -16,7 +16,7 @@ const maxConnectionAge = 2 * time.Minute
 // Transport sends requests to one host. It is safe for concurrent use.
 type Transport struct {
 	*http.Transport
-	guarded   lockout.Transport         // wraps Transport, and pauses the requests of a rejected account
+	guarded   lockout.Transport         // wraps Transport, and pauses the requests while the proxy rejects its account
 	renewedAt atomic.Pointer[time.Time] // when the connections were last replaced
 }
 
@@ -42,7 +42,7 @@ func (ep *endpoint) newTransport(cfg Config, host string) *Transport {
 }
 
 // RoundTrip closes the idle connections once every maxConnectionAge, and sends the request unless
-// its account is paused.
+// the proxy's account is paused.
 func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if at := t.renewedAt.Load(); at == nil || time.Since(*at) >= maxConnectionAge {
 		t.renewedAt.Store(new(time.Now()))

@@ -80,7 +80,7 @@ func TestAVendorsWrongKeyOrAddressIsNamed(t *testing.T) {
 			}
 			precaution := alert.Event{Version: alert.Version{ID: alert.ID{1}, State: alert.StateClosed}, Precaution: true, Body: []byte(`{"event_action":"resolve"}`)}
 			got := destination(t, cfg).Publish(t.Context(), []alert.Event{precaution}, noOptions)
-			if got.Results[0] != alert.EventPending || got.Err.Cause != c.want || got.Err.Ambiguous {
+			if got.Results[0] != alert.EventPending || got.Err.Cause != c.want || got.Err.Ambiguous != (got.Err.Status == 403) {
 				t.Errorf("got %v and %+v, want the close to wait for %q", got.Results, got.Err, c.want)
 			}
 		})

@@ -417,6 +417,8 @@ func (l *fakeLAM) keep(events []alert.Event) {
 // TestWith: this one knows what it refuses.
 func (l *fakeLAM) ForgetFailure() {}
 
+func (l *fakeLAM) Probe(context.Context) bool { return false }
+
 func (l *fakeLAM) IsRejectionProven(r alert.Rejection) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -51,6 +51,9 @@ type Sink interface {
 	// ForgetFailure makes the last failed Publish stop counting as an outage, although no event has
 	// been accepted since.
 	ForgetFailure()
+	// Probe reports whether the receiver itself responds to a request that leaves no trace. It is false
+	// if there is no such request. It must not overlap a Publish.
+	Probe(ctx context.Context) bool
 	// Publish sends the batch once: to the endpoint in use and, if that fails, to the others in
 	// turn. It splits the batch for an endpoint that accepts only smaller requests. It never gives
 	// up on an event: the caller keeps the pending ones and retries them later.

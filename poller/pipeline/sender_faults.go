@@ -14,8 +14,8 @@ import (
 
 // This file begins and ends the faults of the destination (see ledger.Faults). A fault ends only
 // with proof: the step that failed has succeeded, or the destination's settings have changed. That
-// step is a page, or any post including a test event, or the connection. So a fault can outlast the
-// run of failed posts (outageState), which also ends when nothing is left to post.
+// step is a page, or any post including a test event, or a probe, or the connection. So a fault can
+// outlast the run of failed posts (outageState), which also ends when nothing is left to post.
 
 // recordPostFailure begins or continues the fault of the posts.
 func (s *sender) recordPostFailure(failure ledger.Fault) ledger.Fault {
@@ -175,12 +175,26 @@ func (s *sender) checkDestination(ctx context.Context) error {
 	fault := s.pipeline.live.faults().Post
 	switch {
 	case !fault.IsActive(), s.outage.isDown(), !s.caughtUp:
-	case connects && fault.Cause.IsNoConnection() && fault.URLStatus == 0:
+	case connects && fault.Cause.IsNoConnection() && fault.URLStatus == 0, s.probeProvesRecovery(ctx, fault):
 		s.endPostFault()
 	case fault.MayPassByItself():
 		s.pipeline.live.editFaults(func(f *ledger.Faults) { f.Post.Unconfirmed = true })
 	}
 	return nil
+}
+
+// probeProvesRecovery probes a destination that was unavailable, once in each retestInterval. Any
+// other fault may concern only requests with events.
+func (s *sender) probeProvesRecovery(ctx context.Context, fault ledger.Fault) bool {
+	wasUnavailable := alert.MeansUnavailable(fault.HTTPStatus) && fault.URLStatus == 0
+	if !wasUnavailable || time.Since(s.outage.lastPostAt) < retestInterval {
+		return false
+	}
+	s.outage.lastPostAt = time.Now()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(s.pipeline.draining, cancel)()
+	return s.pipeline.sink.Probe(ctx)
 }
 
 // testDestination posts a harmless event. A pager that has rejected an alert, and rejects that event

@@ -129,7 +129,7 @@ func (s *sender) onOutage(failure *alert.Outage) time.Duration {
 	}
 	s.outage.failedPosts++
 	nextTry := now.Add(wait)
-	if failure.LogOn > 0 { // earlier posts send nothing, and only look for a new password
+	if failure.SelfImposed { // earlier posts send nothing
 		nextTry = now.Add(max(wait, failure.RetryAfter))
 	}
 

@@ -196,7 +196,7 @@ func (s *session) explainLogOnFailure(last *responseRecorder, err error) error {
 			Err:       serverErr,
 		}
 	}
-	return &publisher.SignError{Summary: "cannot log on", Cause: CauseLogOn, Err: serverErr}
+	return &publisher.SignError{Summary: "cannot log on", Cause: CauseLogOn, Err: serverErr, IsRejected: true}
 }
 
 // errorMessage returns the first line of the logon server's error message, with secrets redacted.

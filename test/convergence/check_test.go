@@ -251,7 +251,7 @@ func (s *site) settle() {
 	for _, d := range s.versions[0].destinations {
 		s.setUsual(d, healthy)
 	}
-	s.pass(time.Until(s.chatsResume))
+	s.pass(time.Until(latest(s.chatsResume, s.keysResume)))
 	s.awaitMutes()
 	s.note("", "the faults have ended")
 	s.commands.Wait()

@@ -34,6 +34,17 @@ func (r *receiver) addLogOn(entry object) {
 	}
 }
 
+// recoveryFrom returns how long a destination may need after it has failed with this status. A rejected
+// key is paused, and the history lasts until that pause is over.
+func (s *site) recoveryFrom(status int, lasts time.Duration) time.Duration {
+	if status != http.StatusUnauthorized && status != http.StatusForbidden {
+		return recovery
+	}
+	const keyPause = 5 * time.Minute
+	s.keysResume = latest(s.keysResume, time.Now().Add(lasts+keyPause))
+	return keyPause + recovery
+}
+
 // revokeTokens ends all tokens. Sometimes there are no new ones for a while.
 func (s *site) revokeTokens() {
 	for _, d := range s.versions[0].destinations {
@@ -45,7 +56,7 @@ func (s *site) revokeTokens() {
 		s.note("", "%s revokes its tokens; its log-on server answers %d for %v", d.host, status, lasts)
 		if tokens.RevokeTokens(); status != 0 {
 			tokens.SetFailStatus(status)
-			d.change(func() { d.excused.add(lasts + recovery) })
+			d.change(func() { d.excused.add(lasts + s.recoveryFrom(status, lasts)) })
 			s.after(lasts, func() { tokens.SetFailStatus(0) })
 		}
 	}

@@ -338,7 +338,7 @@ func (s *site) breakReads(d destination, fault publishertest.VendorConditions, l
 	k := d.account
 	fault.ClockAhead, fault.EventDelay = k.usual.ClockAhead, k.usual.EventDelay
 	k.SetConditions(fault)
-	k.unreadable.add(lasts + recovery)
+	k.unreadable.add(lasts + s.recoveryFrom(fault.ReadStatus, lasts))
 	s.note("", "the API of %s fails for %v: %+v", d.host, lasts, fault)
 	s.after(lasts, func() { k.SetConditions(k.usual) })
 }

@@ -164,6 +164,9 @@ func TestPeopleReadNoCloseWithoutItsAlertAfterAnOutage_Slow(t *testing.T) {
 					v.pass(time.Minute)
 
 					v.server.SetFaults(publishertest.Faults{})
+					if status == http.StatusForbidden {
+						v.pass(keyPause)
+					}
 					want := 2
 					if r.text("Name") == "ntfy" {
 						want = 0

@@ -130,6 +130,9 @@ func TestAPagersOutageOutlastsItsPipeline_Slow(t *testing.T) {
 					v.pass(5 * time.Minute)
 					expect("long after "+event, true, 5)
 					v.server.SetFaults(publishertest.Faults{})
+					if fault.status == http.StatusUnauthorized {
+						v.pass(keyPause)
+					}
 					v.pass(time.Minute)
 					expect("after the repair", false, 5, 0)
 				})

@@ -185,6 +185,9 @@ func TestSyncBackThatFailsIsAmberAndCatchesUp_Slow(t *testing.T) {
 				v.t.Errorf("with %+v: got %+v", c, got)
 			}
 			v.setConditions(publishertest.VendorConditions{})
+			if c.ReadStatus == http.StatusForbidden {
+				v.pass(keyPause)
+			}
 			v.scomShows(id, scomtest.Closed)
 			v.awaitLevel(v1.OK)
 		}

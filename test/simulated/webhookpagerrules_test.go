@@ -96,7 +96,7 @@ func TestAPagerThatRejectsItsCredentialsStaysDownWithoutAnAlert_Slow(t *testing.
 
 		v.server.SetFaults(publishertest.Faults{})
 		v.group.Raise(diskFull)
-		v.pass(time.Minute)
+		v.pass(keyPause)
 		v.awaitLevel(v1.OK)
 	})
 }

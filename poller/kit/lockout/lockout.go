@@ -1,11 +1,13 @@
 // Package lockout limits the logons with a password that is rejected, so that the user directory
 // (such as Active Directory) does not lock the account. It serves every account: at SCOM, at a
-// destination and at a proxy. The rule is in tally.go.
+// destination and at a proxy. The rule is in tally.go. A destination's token or key has a milder
+// rule, in key.go.
 package lockout
 
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -29,6 +31,7 @@ type Secret [sha256.Size]byte
 type Account struct {
 	User   string // a result of UserWithoutDomain
 	Secret Secret
+	isKey  bool // see Guard.KeyLogon
 }
 
 // UserWithoutDomain returns the account's user name in lower case. It drops the domain, because
@@ -70,21 +73,7 @@ func (g *Guard) Share(store Store) {
 // AllowRetry permits one logon for each paused account of the owner (see Guard.Logon). unlocked
 // means that an operator has reported the accounts as unlocked, which also resets their counts.
 func (g *Guard) AllowRetry(owner string, unlocked bool) {
-	if g == nil {
-		return
-	}
-	var logons []Logon
-	g.mu.Lock()
-	for account, t := range g.tallies {
-		for _, s := range t.servers {
-			if s.owner == owner {
-				logons = append(logons, Logon{guard: g, account: account, tally: t, server: s})
-			}
-		}
-	}
-	g.mu.Unlock()
-
-	for _, l := range logons {
+	for _, l := range g.logonsOf(owner) {
 		// A reset wakes the paused client. A permit after it could arrive behind that client's next
 		// rejection, and allow a second logon.
 		if unlocked {
@@ -93,6 +82,22 @@ func (g *Guard) AllowRetry(owner string, unlocked bool) {
 			l.Permit()
 		}
 	}
+}
+
+func (g *Guard) logonsOf(owner string) (logons []Logon) {
+	if g == nil {
+		return nil
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for account, t := range g.tallies {
+		for _, s := range t.servers {
+			if s.owner == owner {
+				logons = append(logons, Logon{guard: g, account: account, tally: t, server: s})
+			}
+		}
+	}
+	return logons
 }
 
 // Logon is the use of one account at one server. It is safe for concurrent use.
@@ -107,11 +112,14 @@ type Logon struct {
 // Logon returns the Logon of a user at a server. The server's name is stored and displayed, so it
 // must hold no secret. owner is the server's name for the command "scomconnector try".
 func (g *Guard) Logon(user, password, owner, serverName string) Logon {
-	if g == nil || password == "" { // without a password, the user name is an API key, which cannot be locked
+	return g.logon(Account{User: UserWithoutDomain(user)}, password, owner, serverName)
+}
+
+func (g *Guard) logon(account Account, secret, owner, serverName string) Logon {
+	if g == nil || secret == "" {
 		g = &Guard{neverPauses: true}
 	}
-	account := Account{User: UserWithoutDomain(user)}
-	account.Secret = sha256.Sum256(fmt.Appendf(nil, "%q%q", account.User, password))
+	account.Secret = sha256.Sum256(fmt.Appendf(nil, "%q%q", account.User, secret))
 
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -129,7 +137,7 @@ func (g *Guard) Logon(user, password, owner, serverName string) Logon {
 // lock locks the Guard, and adopts what other nodes have stored.
 func (l Logon) lock() (unlock func()) {
 	l.guard.mu.Lock()
-	if l.guard.store != nil {
+	if l.guard.store != nil && !l.account.isKey {
 		l.tally.adopt(l.guard.store.Load(l.account))
 	}
 	return l.guard.mu.Unlock
@@ -155,6 +163,9 @@ func (l Logon) Pause() *PausedError {
 }
 
 func (l Logon) pauseLocked() *PausedError {
+	if l.account.isKey {
+		return l.keyPauseLocked()
+	}
 	if l.guard.StopAtFirstRejection && l.tally.last.Count > 0 {
 		return l.pausedUntil(time.Time{})
 	}
@@ -177,7 +188,7 @@ func (l Logon) pausedUntil(until time.Time) *PausedError {
 		p.Rejection = l.tally.last
 	}
 	if p.Err == nil {
-		p.Err = errRejectedElsewhere
+		p.Err = ErrRejectedElsewhere
 	}
 	return p
 }
@@ -188,7 +199,7 @@ func (l Logon) Permit() {
 	l.server.permitted = true
 }
 
-// Begin admits a logon, or returns its pause. Unless the password was just accepted, an account's
+// Begin admits a logon, or returns its pause. Unless a password was just accepted, its account's
 // logons run one at a time: the next may start when the caller calls end, which may be called
 // repeatedly. A logon waits for at most resultWaitTimeout. After that, it is paused if its server
 // has rejected the account, and is otherwise admitted.
@@ -212,7 +223,7 @@ func (l Logon) admit(mayWait bool) (end func(), _ *PausedError, inFlight <-chan 
 	switch p := l.pauseLocked(); {
 	case p != nil:
 		return nil, p, nil
-	case isProven:
+	case isProven, l.account.isKey:
 		return func() {}, nil, nil
 	case t.inFlight != nil && mayWait:
 		return nil, nil, t.inFlight
@@ -235,7 +246,12 @@ func (l Logon) admit(mayWait bool) (end func(), _ *PausedError, inFlight <-chan 
 func (l Logon) Reject(reason string, err error) *PausedError {
 	unlock := l.lock()
 	l.server.err = err
-	isCounted := l.tally.reject(l.server, reason, l.subject)
+	isCounted := false
+	if l.account.isKey {
+		l.tally.rejectKey(l.server, reason)
+	} else {
+		isCounted = l.tally.reject(l.server, reason, l.subject)
+	}
 	last := l.tally.last
 	store := l.guard.store
 	p := l.pauseLocked()
@@ -253,7 +269,12 @@ func (l Logon) Reject(reason string, err error) *PausedError {
 }
 
 // Accept records that the server has accepted the password.
-func (l Logon) Accept() { l.resetCount(func() { l.tally.accept(l.server) }) }
+func (l Logon) Accept() {
+	l.resetCount(func() {
+		l.tally.accept(l.server)
+		delete(l.server.rejectedSubjects, l.subject)
+	})
+}
 
 // resetCount calls reset under the lock, and then deletes the account's stored rejection.
 func (l Logon) resetCount(reset func()) {
@@ -270,15 +291,20 @@ func (l Logon) resetCount(reset func()) {
 	}
 }
 
+// ErrRejectedElsewhere stands for the response that another node has got, or that came from another
+// server.
+var ErrRejectedElsewhere = errors.New("the user name and password are rejected")
+
 // PausedError is the error of a logon that was not made, or whose rejection has begun a pause.
 type PausedError struct {
 	Rejection Rejection       // the reason for the pause
 	Until     time.Time       // end of the pause; zero with Guard.StopAtFirstRejection
-	Err       error           // a *RejectedError, or a proxy's error
+	Err       error           // as passed to Reject, or ErrRejectedElsewhere
 	Sent      bool            // the request was sent, and its rejection began the pause
 	Lifted    <-chan struct{} // closed when the pause may have ended early
 	// HoldsOneAlert means that requests for other alerts are not paused.
 	HoldsOneAlert bool
+	IsKey         bool // no account can be locked; see Guard.KeyLogon
 	owner         string
 }
 
@@ -287,6 +313,10 @@ func (p *PausedError) Unwrap() error { return p.Err }
 
 // Suffix returns the explanation of the pause, to be appended to the text of the rejection.
 func (p *PausedError) Suffix() string {
+	if p.IsKey {
+		return "; requests are paused until " + p.Until.UTC().Format("15:04:05 UTC") +
+			" (a new secret ends the pause, and so does: scomconnector try " + p.owner + ")"
+	}
 	if p.Until.IsZero() {
 		return "; the account was rejected at " + p.Rejection.Server + ", and is not tried again, to avoid a lockout"
 	}

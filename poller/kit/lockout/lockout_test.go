@@ -3,11 +3,7 @@ package lockout_test
 import (
 	"context"
 	"fmt"
-	"io"
-	"net/http"
-	"net/http/httptest"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -16,36 +12,39 @@ import (
 	"scomconnector/poller/kit/lockout"
 )
 
-// server answers with its status and body, and notes the time of each request.
+// server answers with its status, and notes the time of each request.
 type server struct {
 	status   int
-	body     string
 	idleFor  time.Duration // its client sends nothing before this time
 	subject  string        // the only alert in its requests
 	start    time.Time
 	requests []time.Duration
 }
 
-func (s *server) RoundTrip(*http.Request) (*http.Response, error) {
+func (s *server) request(logon lockout.Logon) {
+	logon = logon.WithSubject(s.subject)
+	end, paused := logon.Begin(context.Background())
+	if paused != nil {
+		return
+	}
+	defer end()
 	s.requests = append(s.requests, time.Since(s.start).Truncate(time.Second))
 	<-time.After(time.Millisecond)
-	return &http.Response{StatusCode: s.status, Body: io.NopCloser(strings.NewReader(s.body))}, nil
+	if s.status == 200 {
+		logon.Accept()
+	} else {
+		logon.RejectRequest(s.status, nil)
+	}
 }
 
 // keepAsking has a client for each server send a request every 5 seconds, all with one account.
 func keepAsking(g *lockout.Guard, password string, d time.Duration, servers ...*server) {
 	var wg sync.WaitGroup
 	for i, s := range servers {
-		transport := lockout.Transport{Guard: g, Next: s, Owner: "hook", Server: fmt.Sprint(i)}
-		transport.IsWebPage = func(_ string, body []byte) bool { return string(body) == "<html>" }
 		s.start = time.Now()
 		wg.Go(func() {
 			for <-time.After(s.idleFor); time.Since(s.start) < d; <-time.After(5 * time.Second) {
-				req := httptest.NewRequestWithContext(lockout.WithSubject(context.Background(), s.subject), http.MethodPost, "/", nil)
-				req.SetBasicAuth("svc", password)
-				if res, err := transport.RoundTrip(req); err == nil {
-					res.Body.Close()
-				}
+				s.request(g.Logon("svc", password, "hook", fmt.Sprint(i)))
 			}
 		})
 	}
@@ -59,7 +58,7 @@ func TestRejectionsAreCountedOverAllServers(t *testing.T) {
 		want    string
 	}{
 		"401":           {[]*server{{status: 401}}, time.Hour, "[0s 20s 1m20s 11m20s 46m20s]"},
-		"403":           {[]*server{{status: 403, body: "{}"}}, time.Hour, "[0s 20s 1m20s 11m20s 46m20s]"},
+		"403":           {[]*server{{status: 403}}, time.Hour, "[0s 20s 1m20s 11m20s 46m20s]"},
 		"three servers": {[]*server{{status: 401}, {status: 401}, {status: 401}}, time.Hour, "[0s 0s 1m0s 11m0s 46m0s]"},
 		"one alert":     {[]*server{{status: 403, subject: "a"}}, 80 * time.Minute, "[0s 20s 1m20s 36m20s 1h11m20s]"},
 		"one alert leaves a try for another": {
@@ -95,16 +94,6 @@ func TestAServerThatRejectsTheRightPasswordPausesNoOther(t *testing.T) {
 			t.Errorf("the broken server got %d requests, and the working one %d", b, w)
 		}
 	})
-}
-
-func TestWhatIsNoRejectionPausesNothing(t *testing.T) {
-	for password, s := range map[string]*server{"a": {status: 503}, "b": {status: 403, body: "<html>"}, "": {status: 401}} {
-		synctest.Test(t, func(t *testing.T) {
-			if keepAsking(new(lockout.Guard), password, time.Minute, s); len(s.requests) != 12 {
-				t.Errorf("HTTP %d with the password %q: got %d requests, want all 12", s.status, password, len(s.requests))
-			}
-		})
-	}
 }
 
 func TestWhatResetsTheCount(t *testing.T) {

@@ -1,7 +1,8 @@
 package lockout
 
 import (
-	"context"
+	"net/http"
+	"strconv"
 	"time"
 )
 
@@ -15,16 +16,19 @@ import (
 // maxSubjects limits a server's memory of rejected alerts. Beyond it, all rejections count.
 const maxSubjects = 1000
 
-type subjectKey struct{}
-
-// WithSubject marks a request as one that holds only the alert with this ID.
-func WithSubject(ctx context.Context, id string) context.Context {
-	return context.WithValue(ctx, subjectKey{}, id)
+// WithSubject returns the Logon of a request that holds only the event with this name.
+func (l Logon) WithSubject(id string) Logon {
+	l.subject = id
+	return l
 }
 
-func subjectOf(ctx context.Context) string {
-	id, _ := ctx.Value(subjectKey{}).(string)
-	return id
+// RejectRequest is Reject for an HTTP response, unless the request's subject is at fault.
+func (l Logon) RejectRequest(status int, err error) *PausedError {
+	mayConcernSubject := !l.account.isKey || status == http.StatusForbidden
+	if mayConcernSubject && l.blameSubject() {
+		return nil
+	}
+	return l.Reject("HTTP "+strconv.Itoa(status), err)
 }
 
 // blameSubject notes that a request was rejected, and reports whether its subject is at fault
@@ -33,8 +37,11 @@ func (l Logon) blameSubject() bool {
 	defer l.lock()()
 	s := l.server
 	firstAt, known := s.rejectedSubjects[l.subject]
-	if !known && l.subject != "" && len(s.rejectedSubjects) < maxSubjects {
-		s.rejectedSubjects[l.subject] = time.Now()
+	if !known && l.subject != "" {
+		s.newSubjects++
+		if len(s.rejectedSubjects) < maxSubjects {
+			s.rejectedSubjects[l.subject] = time.Now()
+		}
 	}
 	return known && !s.recoveredAt.Before(firstAt) && l.tally.last.Count == 0
 }
@@ -49,10 +56,4 @@ func (t *tally) hold(subject string, now time.Time) {
 			s.heldUntil = now.Add(longestPause)
 		}
 	}
-}
-
-// clearSubject notes that a request was accepted.
-func (l Logon) clearSubject() {
-	defer l.lock()()
-	delete(l.server.rejectedSubjects, l.subject)
 }

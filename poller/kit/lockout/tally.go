@@ -65,6 +65,7 @@ type server struct {
 	recoveredAt time.Time // when it last accepted the account right after a rejection
 	// rejectedSubjects has the time of each alert's first rejection; see subject.go.
 	rejectedSubjects map[string]time.Time
+	newSubjects      int // alerts that got their first rejection since it accepted the account
 }
 
 func newTally() *tally { return &tally{servers: map[string]*server{}, lifted: make(chan struct{})} }

@@ -1,85 +1,22 @@
 package lockout
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
-	"strconv"
 
 	"scomconnector/poller/kit/netfault"
 )
 
-// Transport is an http.RoundTripper that sends requests unless their account is paused. For a
+// Transport is an http.RoundTripper that sends requests unless the proxy's account is paused. For a
 // paused account, it returns a *PausedError.
 type Transport struct {
 	Guard *Guard // if nil, no request is paused
 	Next  http.RoundTripper
 	Owner string   // the server's name for the command "scomconnector try"
 	Proxy *url.URL // the proxy that Next uses; nil if there is none
-	// Server names the server. Set it, and IsWebPage, only if the requests' Basic credentials are an
-	// account that can be locked. Leave it empty for a token endpoint, whose credentials are a key
-	// that cannot be locked.
-	Server    string
-	IsWebPage func(contentType string, body []byte) bool
-}
-
-// RejectedError is a server's response that rejects the account. Its header and body may contain
-// secrets.
-type RejectedError struct {
-	Status int
-	Header http.Header
-	Body   []byte // at most maxBodyBytes
-}
-
-// maxBodyBytes is large enough for a login page.
-const maxBodyBytes = 64 << 10
-
-func (*RejectedError) Error() string { return "the user name and password are rejected" }
-
-// errRejectedElsewhere stands for the response that another node has got, or that came from
-// another server.
-var errRejectedElsewhere = &RejectedError{Status: http.StatusUnauthorized}
-
-// RoundTrip sends the request unless its account is paused, and counts the logon's result.
-func (t Transport) RoundTrip(req *http.Request) (*http.Response, error) {
-	user, password, _ := req.BasicAuth()
-	if t.Server == "" {
-		return t.sendThroughProxy(req)
-	}
-	logon := t.Guard.Logon(user, password, t.Owner, t.Server+" ("+req.Method+")")
-	logon.subject = subjectOf(req.Context())
-	end, paused := logon.Begin(req.Context())
-	if paused != nil {
-		return nil, paused
-	}
-	defer end()
-
-	res, err := t.sendThroughProxy(req)
-	switch {
-	case err != nil:
-	case res.StatusCode/100 == 2: // any other status may come from a proxy or firewall in front of the server
-		logon.Accept()
-		logon.clearSubject()
-	case res.StatusCode == http.StatusUnauthorized, res.StatusCode == http.StatusForbidden:
-		body, _ := io.ReadAll(io.LimitReader(res.Body, maxBodyBytes)) // the status is enough if the body cannot be read
-		res.Body.Close()
-		res.Body = io.NopCloser(bytes.NewReader(body))
-		if res.StatusCode == http.StatusForbidden && t.IsWebPage(res.Header.Get("Content-Type"), body) {
-			break // a firewall rejects single alerts in this way, without a look at the password
-		}
-		if logon.blameSubject() {
-			break
-		}
-		rejected := &RejectedError{Status: res.StatusCode, Header: res.Header, Body: body}
-		if paused := logon.Reject("HTTP "+strconv.Itoa(res.StatusCode), rejected); paused != nil {
-			return nil, paused
-		}
-	}
-	return res, err
 }
 
 // Tunnel calls connect unless the proxy's account is paused. connect must log on at the proxy
@@ -111,14 +48,14 @@ func (t Transport) beginAtProxy(ctx context.Context, host string) (_ Logon, end 
 	if paused == nil {
 		return logon, end, nil
 	}
-	if errors.Is(paused.Err, errRejectedElsewhere) {
+	if errors.Is(paused.Err, ErrRejectedElsewhere) {
 		paused.Err = netfault.NewProxyError(t.Proxy, &http.Response{StatusCode: http.StatusProxyAuthRequired})
 	}
 	return logon, nil, paused
 }
 
-// sendThroughProxy sends the request, and counts the result of the logon at the proxy, if any.
-func (t Transport) sendThroughProxy(req *http.Request) (*http.Response, error) {
+// RoundTrip sends the request, and counts the result of the logon at the proxy, if any.
+func (t Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if t.Proxy == nil {
 		return t.Next.RoundTrip(req)
 	}
