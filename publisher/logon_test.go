@@ -205,3 +205,20 @@ func TestAQuerysRejectedKeyIsPaused(t *testing.T) {
 		}
 	})
 }
+
+func TestARejectedClientIsPausedWhileItsOldTokenWorks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		token := publisher.Token{Value: "old", RenewAt: time.Now(), ExpiresAt: time.Now().Add(time.Hour)}
+		logons := 0
+		for range 6 {
+			token.Sign(http.Header{}, func() (publisher.Token, error) {
+				logons++
+				return publisher.Token{}, &publisher.SignError{IsRejected: true}
+			})
+			synctest.Sleep(time.Minute)
+		}
+		if logons != 2 {
+			t.Errorf("got %d logons in 6 minutes, want 2", logons)
+		}
+	})
+}

@@ -1,8 +1,11 @@
 package publisher
 
 import (
+	"errors"
 	"net/http"
 	"time"
+
+	"scomconnector/poller/kit/lockout"
 )
 
 // logOnRetryDelay is the wait after a failed logon while the old token is still valid.
@@ -28,7 +31,11 @@ func (t *Token) Sign(h http.Header, logOn func() (Token, error)) error {
 		case err == nil:
 			*t = fresh
 		case t.Value != "" && now.Before(t.ExpiresAt):
-			t.RenewAt = now.Add(min(logOnRetryDelay, t.ExpiresAt.Sub(now)))
+			delay := logOnRetryDelay
+			if failure, ok := errors.AsType[*SignError](err); ok && failure.IsRejected {
+				delay = lockout.KeyPause
+			}
+			t.RenewAt = now.Add(min(delay, t.ExpiresAt.Sub(now)))
 		default:
 			return err
 		}

@@ -62,7 +62,7 @@ type site struct {
 	logonsAtRejection int // SCOM's number of accepted logons when it last began to reject them
 
 	chatsResume time.Time // when the last chatPause ends
-	keysResume time.Time // when the last pause of a rejected key ends
+	keysResume  time.Time // when the last pause of a rejected key ends
 
 	probes  []probe
 	excused spans // when SCOM or the nodes may have delayed any destination

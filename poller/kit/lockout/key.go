@@ -8,7 +8,8 @@ import "time"
 
 const (
 	keyRejections = 3 // before the first pause
-	keyPause      = 5 * time.Minute
+	// KeyPause is the time between the later tries.
+	KeyPause = 5 * time.Minute
 	// keyBurst is the time within which rejections count once. Otherwise a failure of one moment
 	// would begin the pause, if it met overlapping requests or the search for a bad event.
 	keyBurst = time.Second
@@ -46,7 +47,7 @@ func (t *tally) rejectKey(s *server, reason string) {
 
 func (l Logon) keyPauseLocked() *PausedError {
 	s := l.server
-	until := s.last.At.Add(keyPause)
+	until := s.last.At.Add(KeyPause)
 	if s.last.Count < keyRejections || !time.Now().Before(until) || s.permitted || l.guard.neverPauses {
 		return nil
 	}
