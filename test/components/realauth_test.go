@@ -12,6 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
+	"github.com/jcmturner/gokrb5/v8/keytab"
+
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
@@ -131,6 +134,20 @@ func (w *iis) storm(c *scom.Client, callers, each int) int {
 	return int(good.Load())
 }
 
+func withOnlyAES128(t *testing.T, file []byte) []byte {
+	keys := keytab.New()
+	must(t, keys.Unmarshal(file))
+	for i, entry := range keys.Entries {
+		if entry.Key.KeyType == etypeID.AES128_CTS_HMAC_SHA1_96 {
+			keys.Entries = keys.Entries[i : i+1]
+			break
+		}
+	}
+	file, err := keys.Marshal()
+	must(t, err)
+	return file
+}
+
 // Behind a real Apache with NTLM and Kerberos, 16 callers at once get 4,000 good answers of 4,000.
 func TestRealWindowsAuthentication(t *testing.T) {
 	rig.ParallelLong(t)
@@ -141,6 +158,8 @@ func TestRealWindowsAuthentication(t *testing.T) {
 	}
 	keytab := w.kerberos("krb", true)
 	keytab.User, keytab.Password, keytab.Keytab = "robot", "", robot
+	aes128 := keytab
+	aes128.Keytab = withOnlyAES128(t, robot)
 	for _, c := range []struct {
 		name    string
 		console scom.Console
@@ -151,6 +170,7 @@ func TestRealWindowsAuthentication(t *testing.T) {
 		{"Kerberos over HTTP", w.kerberos("krb", false), 250},
 		{"Kerberos over HTTPS", w.kerberos("krb", true), 250},
 		{"Kerberos with a keytab", keytab, 10},
+		{"Kerberos with a keytab that lacks the strongest key", aes128, 1},
 		{"NTLM where both are offered", w.windows("both", true), 10},
 		{"Kerberos where both are offered", w.kerberos("both", true), 10},
 	} {

@@ -122,9 +122,22 @@ func newKerberosTransport(to Target, c Credentials, a *Account) (*kerberosTransp
 		if err := t.keytab.Unmarshal(c.Keytab); err != nil {
 			return nil, fmt.Errorf("keytab: %w", err)
 		}
+		// The KDC chooses the strongest of the requested types, whatever the keytab has.
+		requested := krb.LibDefaults.DefaultTktEnctypeIDs
+		if first := slices.IndexFunc(requested, t.hasKey); first > 0 {
+			krb.LibDefaults.DefaultTktEnctypeIDs = requested[first:]
+		}
 	}
 	t.tokenClient = t.newClient()
 	return t, nil
+}
+
+// hasKey reports whether the keytab has the account's key of this encryption type.
+func (t *kerberosTransport) hasKey(encryptionType int32) bool {
+	const anyVersion = 0
+	account := types.NewPrincipalName(nametype.KRB_NT_PRINCIPAL, t.credentials.User)
+	_, _, err := t.keytab.GetEncryptionKey(account, t.realm, anyVersion, encryptionType)
+	return err == nil
 }
 
 // realmForDomain returns the realm as krb5.conf spells it. A realm that the file does not list is
@@ -414,7 +427,7 @@ func (t *kerberosTransport) kdcFailure(err error) *rest.Failure {
 			t.realm, code)
 	case "KDC_ERR_ETYPE_NOSUPP":
 		f = logOnFailure(alert.CauseKerberosEncryption,
-			"%s offers no supported encryption type (%s): allow AES for the account", t.realm, code)
+			"%s offers no supported encryption type (%s): allow AES for the account, and in its keytab", t.realm, code)
 	}
 	return f
 }
@@ -426,7 +439,7 @@ func CheckKerberos(realm, user string, keys []byte, krb5Conf string) error {
 	if err != nil {
 		return err
 	}
-	if t.keytab == nil {
+	if t.keytab == nil || slices.ContainsFunc(t.krb5Config.LibDefaults.DefaultTktEnctypeIDs, t.hasKey) {
 		return nil
 	}
 
@@ -434,7 +447,7 @@ func CheckKerberos(realm, user string, keys []byte, krb5Conf string) error {
 	for _, e := range t.keytab.Entries {
 		name := strings.Join(e.Principal.Components, "/") + "@" + e.Principal.Realm
 		if name == user+"@"+t.realm {
-			return nil
+			return fmt.Errorf("the keytab has no key of %s in a usable encryption type: write it again with AES-256", name)
 		}
 		if !slices.Contains(principals, name) {
 			principals = append(principals, name)

@@ -2,6 +2,8 @@ package auth
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -9,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 	"github.com/jcmturner/gokrb5/v8/iana/flags"
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/messages"
@@ -109,6 +112,26 @@ func TestAMissingKeyVersionIsNamed(t *testing.T) {
 	_, _, err := keytab.New().GetEncryptionKey(types.PrincipalName{NameString: []string{"svc"}}, "A.TEST", 3, 18)
 	if got := kdcReason(err); !strings.Contains(got, "key version 3") {
 		t.Errorf("got %q", got)
+	}
+}
+
+func TestAKeytabIsUsedWithTheKeyThatItHas(t *testing.T) {
+	for _, encryptionType := range []int32{etypeID.AES256_CTS_HMAC_SHA1_96, etypeID.AES128_CTS_HMAC_SHA1_96, etypeID.RC4_HMAC} {
+		keys := keytab.New()
+		addErr := keys.AddEntry("svc", "A.TEST", "p", time.Now(), 1, encryptionType)
+		file, marshalErr := keys.Marshal()
+		got, err := newKerberosTransport(Target{}, Credentials{Auth: Kerberos, Domain: "a.test", User: "svc", Keytab: file}, nil)
+		if err := errors.Join(addErr, marshalErr, err, CheckKerberos("a.test", "svc", file, "")); err != nil {
+			t.Fatal(err)
+		}
+		if requested := got.krb5Config.LibDefaults.DefaultTktEnctypeIDs; requested[0] != encryptionType {
+			t.Errorf("got the types %v, want %d first", requested, encryptionType)
+		}
+
+		err = CheckKerberos("a.test", "svc", file, "[libdefaults]\ndefault_tkt_enctypes = aes256-sha2\n")
+		if !strings.Contains(fmt.Sprint(err), "usable encryption type") {
+			t.Errorf("type %d, which krb5.conf excludes: got %v", encryptionType, err)
+		}
 	}
 }
 
