@@ -4,11 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/hostname"
 	"scomconnector/poller/kit/lists"
 )
 
@@ -18,10 +21,11 @@ type Sample struct {
 	ManagementGroup string
 }
 
-// NewSample returns a new alert of the severity Error, whose texts are all empty.
+// NewSample returns an alert of the severity Error that has just been raised. Its texts are all empty.
 func NewSample() *Sample {
+	now := time.Now()
 	// A Filter passes every alert whose Workflow is nil, if the result depends on the Workflow.
-	return &Sample{Alert: alert.Alert{Severity: alert.Error, Workflow: &alert.Workflow{}}}
+	return &Sample{Alert: alert.Alert{Severity: alert.Error, TimeAdded: now, LastModified: now, Workflow: &alert.Workflow{}}}
 }
 
 // Set sets a field, whose name may have any letter case, to a value as a person types it.
@@ -31,6 +35,11 @@ func (s *Sample) Set(field, value string) error {
 	name, isKnown := lists.Find(names, func(name string) bool { return strings.EqualFold(name, field) })
 	if !isKnown {
 		return unknownNameError("field", field, names)
+	}
+	mistyped := regexp.MustCompile(`(?i)^[=‘’“”„]|[;\s](` + strings.Join(names, "|") + `)=`)
+	if mistyped.MatchString(value) {
+		return fmt.Errorf("%s %q is mistyped: write FIELD=VALUE with one = and no curly quotes, and a comma between fields",
+			name, value)
 	}
 	if err := setters[name](value); err != nil {
 		return fmt.Errorf("%s %q %w", name, value, err)
@@ -48,6 +57,9 @@ func (s *Sample) setters() map[string]fieldSetter {
 		"host": func(value string) error {
 			if strings.ContainsAny(value, "*,; ") {
 				return errors.New("is not the name of one host")
+			}
+			if err := hostname.Check(value); err != nil && value != "" { // some alerts have no host
+				return err
 			}
 			a.Computer = value
 			return nil

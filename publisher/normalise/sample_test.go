@@ -3,7 +3,9 @@ package normalise
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 )
 
 func TestAFilterSeesEachFieldOfASample(t *testing.T) {
@@ -42,5 +44,31 @@ func TestASampleTakesEachSpellingOfAFilter(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestASampleThatNoAlertCanBeIsRefused(t *testing.T) {
+	for typed, want := range map[string]string{
+		"host=":                     "<nil>",
+		"path=sql01;Database=Sales": "<nil>",
+		`host=CONTOSO\iis08`:        "backslash",
+		"host=iis\u201308":          "plain hyphen",
+		"host=iis*":                 "one host",
+		"host==iis08":               "one =",
+		"name=“Disk full”":          "curly quotes",
+		"name=Disk full;host=iis08": "a comma between fields",
+		"name=Disk full Host=iis08": "a comma between fields",
+	} {
+		field, value, _ := strings.Cut(typed, "=")
+		if err := NewSample().Set(field, value); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %q", typed, err, want)
+		}
+	}
+}
+
+func TestASampleHasJustBeenRaised(t *testing.T) {
+	filter := fmt.Sprintf("timeAdded.Unix() >= %d and lastModified == timeAdded", time.Now().Unix())
+	if !compile(t, Config{Filter: filter}).Wants(&NewSample().Alert) {
+		t.Errorf("%s does not select it", filter)
 	}
 }
