@@ -123,11 +123,12 @@ type Actions interface {
 
 // Limits of a request.
 const (
-	// maxBodyBytes leaves room for the settings, the largest body that is kept in memory. They are
-	// limited to 60 KiB because they are one command in the replicated log. A close request may be
-	// larger: see maxCloseBytes.
-	maxBodyBytes   = 64 << 10
-	maxHeaderBytes = 16 << 10
+	// maxBodyBytes leaves room for a mute's list of hosts. See also maxCloseBytes.
+	maxBodyBytes = 64 << 10
+	// maxSettingsBytes is above the limit of the settings, so that their parser can say what to
+	// shorten. Such a body is read only after the operator has been authorised.
+	maxSettingsBytes = 512 << 10
+	maxHeaderBytes   = 16 << 10
 	// maxScrapes limits concurrent requests for /metrics. Each gathers every series, and more than
 	// a few at a time indicate a misconfigured scraper.
 	maxScrapes = 4

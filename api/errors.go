@@ -94,7 +94,7 @@ var (
 	errForeignPage = newStatusError(http.StatusForbidden, "changes are not accepted from another site's page",
 		"use the command line, or a page of this node; a proxy must pass on the Host header (nginx: proxy_set_header Host $http_host)")
 	errTooLarge = newStatusError(http.StatusRequestEntityTooLarge, "the request body is too large",
-		"send at most 64 KiB, to /event_post/ 512 KiB; the settings may have 60 KiB")
+		"send at most 64 KiB, to /event_post/ 512 KiB; the settings may have 256 KiB")
 	errNoIfMatch = newStatusError(http.StatusPreconditionRequired, "If-Match is missing",
 		`read /api/v1/config, change its text, and send its version: If-Match: "N"`)
 	errBadRequest = newStatusError(http.StatusBadRequest, "the request is not valid", "fix the problem named above")

@@ -205,10 +205,7 @@ func TestEveryRouteBoundsItsBody(t *testing.T) {
 	h := n.handler("")
 	token := header("Authorization", "Bearer s3cret")
 	for _, s := range everyRoute(t) {
-		most := maxBodyBytes
-		if isClosePath(s.path) {
-			most = maxCloseBytes
-		}
+		most := int(maxBodyBytesAt(s.path))
 		big := func(r *http.Request) { r.ContentLength = int64(most) + 1 }
 		if w := s.ask(h, token, big); w.Code != http.StatusRequestEntityTooLarge {
 			t.Errorf("%s %s: %d for a body that is too large, want 413", s.method, s.path, w.Code)

@@ -2,6 +2,7 @@ package api
 
 import (
 	"net/http"
+	"strings"
 
 	"scomconnector/api/page"
 	"scomconnector/poller/alert"
@@ -27,15 +28,22 @@ func setSecurityHeaders(w http.ResponseWriter) {
 	}
 }
 
+func maxBodyBytesAt(path string) int64 {
+	switch {
+	case isClosePath(path):
+		return maxCloseBytes
+	case strings.HasPrefix(path, "/api/v1/config"), path == "/api/v1/simulate":
+		return maxSettingsBytes
+	}
+	return maxBodyBytes
+}
+
 // secure wraps h to set securityHeaders and to limit the size of the request body.
 func (s *server) secure(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		setSecurityHeaders(w)
 
-		maxBytes := int64(maxBodyBytes)
-		if isClosePath(r.URL.Path) {
-			maxBytes = maxCloseBytes
-		}
+		maxBytes := maxBodyBytesAt(r.URL.Path)
 		if r.ContentLength > maxBytes {
 			if isClosePath(r.URL.Path) {
 				s.recordRejection(w, r, alert.ID{}, errTooLarge)

@@ -199,7 +199,7 @@ func testProposalsReachAll(t *testing.T, s Suite, c *Cluster) {
 		}
 		res, err := c.Node(m.NodeID).Propose(t.Context(), state.SetConfig{
 			ExpectedVersion: uint64(want),
-			Text:            []byte("x"),
+			Text:            make([]byte, state.MaxConfigBytes),
 			At:              time.Now(),
 		})
 		if err != nil || res.Err != nil || res.Version != uint64(want)+1 {

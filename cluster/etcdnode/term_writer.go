@@ -103,10 +103,10 @@ func (t *term) writeGrouped(p *proposal) {
 }
 
 // needsOwnTxn reports whether op must not share a transaction. Only a few kinds may share one,
-// because others can rewrite a whole pipeline, or write many parts.
+// because others can rewrite a whole pipeline, write many parts, or have long settings.
 func needsOwnTxn(op state.Op) bool {
 	switch op.(type) {
-	case state.Commit, state.Accept, state.SetConfig, state.SetMaintenance, state.SetManagementGroup:
+	case state.Commit, state.Accept, state.SetMaintenance, state.SetManagementGroup:
 		return false
 	}
 	return true

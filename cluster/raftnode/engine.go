@@ -24,7 +24,8 @@ const (
 	// trailingEntries is how many entries are kept behind a snapshot, so that a member that was
 	// briefly away needs no snapshot. They take at most 8 MiB.
 	trailingEntries = 128
-	// maxAppendEntries limits a message to 2 MiB, since an entry has at most 64 KiB.
+	// maxAppendEntries limits a message to 2 MiB, since an entry has at most 64 KiB. Only the rare
+	// entries with long settings have more.
 	maxAppendEntries = 32
 	// rpcTimeout limits one Raft message. A snapshot gets that time for each snapshotScale bytes.
 	rpcTimeout    = time.Second

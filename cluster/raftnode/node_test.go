@@ -142,7 +142,7 @@ func TestLogGrowthIsBoundedBySnapshots(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	dir := filepath.Join(t.TempDir(), "data")
 	solo(t, dir, func(n *Node, term cluster.Term) {
-		text := make([]byte, state.MaxConfigBytes)
+		text := make([]byte, 60<<10)
 		for i := range 300 { // 18 MB of log
 			res, err := term.Propose(t.Context(), state.SetConfig{ExpectedVersion: uint64(i), Text: text, At: time.Now()})
 			if err != nil || res.Err != nil {

@@ -92,12 +92,18 @@ func Encode(c Command) ([]byte, error) {
 		return nil, fmt.Errorf("encode command: %w", err)
 	}
 	size := 256
-	if op, ok := c.Op.(Commit); ok {
+	maxBytes := MaxCommandBytes
+	switch op := c.Op.(type) {
+	case Commit:
 		size += 20 * (len(op.Sent) + len(op.Handled))
+	case SetConfig:
+		maxBytes += len(op.Text)
+	case AdoptSettings:
+		maxBytes += len(op.Text)
 	}
 	out := appendCommand(make([]byte, 0, size), c)
-	if len(out) > MaxCommandBytes {
-		return nil, fmt.Errorf("encode command: %d bytes are more than the %d a command may have", len(out), MaxCommandBytes)
+	if len(out) > maxBytes {
+		return nil, fmt.Errorf("encode command: %d bytes are more than the %d a command may have", len(out), maxBytes)
 	}
 	return out, nil
 }

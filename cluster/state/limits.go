@@ -10,15 +10,15 @@ import (
 // a higher limit stays readable. A limit may be lowered if Merge can still hand over the stored
 // data.
 const (
-	// MaxCommandBytes limits an encoded command. The raft library advises against long entries,
-	// because heartbeats wait behind them.
+	// MaxCommandBytes limits an encoded command, apart from a text of the settings. The raft library
+	// advises against long entries, because heartbeats wait behind them.
 	MaxCommandBytes = 64 << 10
 	// MaxRequestBytes limits an encoded close request. SCOM's fields have 255 characters, and a few
 	// requests must fit into a command.
 	MaxRequestBytes = 16 << 10
-	// MaxConfigBytes limits the text of the settings. It leaves space in a command for the author
-	// and the token.
-	MaxConfigBytes = 60 << 10
+	// MaxConfigBytes limits the text of the settings, which have room for several thousand hosts.
+	// They change too rarely to delay heartbeats.
+	MaxConfigBytes = 256 << 10
 	// MaxNameBytes bounds the names of pipelines, nodes, clusters and management groups.
 	MaxNameBytes = 255
 

@@ -195,7 +195,8 @@ func (in *recordReader) readRecord(kind byte) (*reader, error) {
 	return &reader{unread: b[1:]}, nil
 }
 
-// usualRecordBytes is larger than any record that holds the fields of one command.
+// usualRecordBytes is larger than any record that holds the fields of one command, except for
+// long settings.
 const usualRecordBytes = 128 << 10
 
 func (in *recordReader) readLength() (uint64, error) {

@@ -122,7 +122,7 @@ var brokenNodes = []broken{
 	wholeFile(strings.Repeat("[", 30_000)+strings.Repeat("]", 30_000),
 		`node.json:1: brackets are nested more than 20 deep: is it the right file?`),
 	wholeFile("{}"+strings.Repeat(" ", MaxFileBytes),
-		`node.json: the file is larger than 60 KiB: shorten its comments`),
+		`node.json: the file is larger than 256 KiB: shorten its lists of hosts: leave out the domains, or use * or Groups`),
 	wholeFile("{}",
 		`node.json:1: NodeID: is missing (accepted: 1 to 64 of the characters A-Z a-z 0-9 . _ -)`,
 		`node.json:1: Role: is missing (accepted: Primary, Secondary, Witness)`,

@@ -40,7 +40,11 @@ func ReadBounded(path string, maxBytes int) ([]byte, error) {
 	}
 	b, err := io.ReadAll(io.LimitReader(f, int64(maxBytes)+1))
 	if err == nil && len(b) > maxBytes {
-		return nil, fmt.Errorf("%s has more than %s: is it the right file?", path, human.Size(maxBytes))
+		advice := "is it the right file?"
+		if maxBytes == MaxFileBytes {
+			advice = shortenAdvice
+		}
+		return nil, fmt.Errorf("%s has more than %s: %s", path, human.Size(maxBytes), advice)
 	}
 	return b, err
 }

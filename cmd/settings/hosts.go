@@ -9,6 +9,9 @@ import (
 	"scomconnector/poller/kit/hostname"
 )
 
+// maxComputers limits a destination's Computers, with which each alert's host is compared one by one.
+const maxComputers = 5000
+
 // hostListKey specifies a list of hosts. It rejects an empty list, which would select every host.
 func hostListKey(name string, target *hostname.List) key {
 	var names []string

@@ -13,12 +13,16 @@ import (
 
 	"github.com/tailscale/hujson"
 
+	"scomconnector/cluster/state"
 	"scomconnector/poller/kit/human"
 )
 
 // MaxFileBytes limits the size of both settings files. The cluster's file is replicated as one log
-// command, which may have 64 KiB including its envelope.
-const MaxFileBytes = 60 << 10
+// command.
+const MaxFileBytes = state.MaxConfigBytes
+
+// shortenAdvice is for settings above MaxFileBytes. Only lists of hosts make them that large.
+const shortenAdvice = "shorten its lists of hosts: leave out the domains, or use * or Groups"
 
 // ReadFile reads a settings file of bounded size.
 func ReadFile(path string) ([]byte, Faults) {
@@ -61,7 +65,7 @@ func ParseJSON(file string, text []byte) (hujson.Value, *Fault) {
 		return hujson.Value{}, &Fault{File: file, Line: line, Message: fmt.Sprintf(format, args...)}
 	}
 	if len(text) > MaxFileBytes {
-		return fault(0, "the file is larger than %s: shorten its comments", human.Size(MaxFileBytes))
+		return fault(0, "the file is larger than %s: %s", human.Size(MaxFileBytes), shortenAdvice)
 	}
 	text = AsUTF8(text)
 	if i := indexInvalidUTF8(text); i >= 0 {

@@ -242,6 +242,24 @@ func TestAPreviewNamesTheCriticalAlertsThatWouldLoseTheirLastPager(t *testing.T)
 	})
 }
 
+func TestTwoDestinationsEachListFifteenHundredServers(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	withTeams(t, site{nodes: 2}, func(s *teamSite) {
+		var hosts []string
+		for i := range 1500 {
+			hosts = append(hosts, fmt.Sprintf(`"application%04d.production.emea.contoso.corp"`, i))
+		}
+		computers := `"Computers": [` + strings.Join(hosts, ", ") + "]"
+		s.change("secondary", teamSelections["web"], computers, teamSelections["print"], computers)
+		s.pass(20 * time.Second)
+
+		s.wanted[s.raiseOn("application1499.production.emea", "Site is down")] = []string{"print", "web"}
+		s.wanted[s.raiseOn("application1500.production.emea", "Site is down")] = []string{"noc"}
+		s.expectPages("with long lists")
+		s.simulated("application0000", "application1500")
+	})
+}
+
 // found returns the ids of the alerts that a search finds.
 func (s *teamSite) found(q v1.TraceQuery) (ids []string) {
 	s.t.Helper()
