@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/text/unicode/norm"
+
 	"scomconnector/poller/alert"
 )
 
@@ -17,7 +19,7 @@ type Computer struct {
 // newComputer compiles a host name in which * stands for any text. It accepts every text, because
 // stored settings and mutes must keep working; new ones pass hostname.Check first.
 func newComputer(text string) Computer {
-	text = strings.TrimSpace(text)
+	text = norm.NFC.String(strings.TrimSpace(text))
 	return Computer{pattern: newWildcardPattern(text), hasNoDomain: !strings.Contains(text, ".")}
 }
 
@@ -41,7 +43,7 @@ const fullNameCount = 3
 // instance of SQL Server, and some may be empty.
 type ComputerNames [5]string
 
-// ComputerNamesOf returns the alert's names.
+// ComputerNamesOf returns the alert's names, with composed accents.
 func ComputerNamesOf(a *alert.Alert) ComputerNames {
 	rawHost, _ := rawHostOf(a)
 	server := a.Computer
@@ -51,7 +53,11 @@ func ComputerNamesOf(a *alert.Alert) ComputerNames {
 	if server == rawHost {
 		rawHost = ""
 	}
-	return ComputerNames{server, rawHost, a.PrincipalName, withoutDomain(server), a.NetbiosComputer}
+	names := ComputerNames{server, rawHost, a.PrincipalName, withoutDomain(server), a.NetbiosComputer}
+	for i, name := range names {
+		names[i] = norm.NFC.String(name)
+	}
+	return names
 }
 
 // matchesAnyComputer reports whether the alert is about one of the computers.

@@ -50,8 +50,8 @@ func (l *language) compileFilter(text string) (*expression, error) {
 		parsed.neverTrue = append(parsed.neverTrue,
 			errors.New(`is false for every open alert, so nothing would be sent: does it say "and" where "or" is meant?`))
 	}
-	return l.compile(parsed, text, []rewrite{l.matchInAnyDomain, ignoreSpaces, ignoreCase}, expr.Env(l.filterEnv),
-		expr.AsBool())
+	rewrites := []rewrite{l.withComposedAccents(l.matchInAnyDomain, ignoreSpaces, ignoreCase)}
+	return l.compile(parsed, text, rewrites, expr.Env(l.filterEnv), expr.AsBool())
 }
 
 func (l *language) compileMappingValue(text string) (*expression, error) {
