@@ -15,7 +15,7 @@ var (
 		"correct this, and mute again; scomconnector mute --help says what a mute can select")
 	// ErrNotExtended means that the mute cannot have the new end. The wrapping error gives the reason.
 	ErrNotExtended = newStatusError(http.StatusUnprocessableEntity, "the mute was not extended",
-		"a mute that has not ended can get a later end, at most 30 days from now")
+		"a mute that has not ended can get a later end, at most 30 days from now or from its start")
 	// ErrMuteNotFound means that no mute has the ID, which the wrapping error names.
 	ErrMuteNotFound = newStatusError(http.StatusNotFound, "there is no such mute",
 		"scomconnector mute list and /api/v1/mutes list the mutes")

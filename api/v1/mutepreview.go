@@ -8,8 +8,8 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// MutePreview shows which alerts a MuteOrder would mute. It counts the alerts in SCOM, regardless
-// of any destination's Filter.
+// MutePreview shows which alerts a MuteOrder would mute. It counts the alerts in SCOM, or those
+// that the mute's destination selects.
 type MutePreview struct {
 	Mute   Mute        `json:"mute"`   // the mute that would be created, without an ID
 	Open   int         `json:"open"`   // the open alerts that match
@@ -63,11 +63,18 @@ func (p MutePreview) Matches() string {
 	case len(parts) > 0:
 		return "It matches " + human.List(parts, "and") + "."
 	case p.isQuietServer() && !p.Mute.Hosts.IsZero():
-		return "SCOM lists these servers. They have no open alert, and none that was closed in the last 24 hours."
+		return "SCOM lists these servers. They have no open alert" + p.forDestination() + ", and none that was closed in the last 24 hours."
 	case p.isQuietServer():
-		return "SCOM lists this server. It has no open alert, and none that was closed in the last 24 hours."
+		return "SCOM lists this server. It has no open alert" + p.forDestination() + ", and none that was closed in the last 24 hours."
 	}
 	return ""
+}
+
+func (p MutePreview) forDestination() string {
+	if p.Mute.Destination == "" {
+		return ""
+	}
+	return " for " + OneLine(p.Mute.Destination)
 }
 
 // isQuietServer reports whether the mute names only hosts, which SCOM lists and which have no
@@ -100,7 +107,7 @@ func (p MutePreview) Warnings() (warnings []string) {
 	case noMatches && p.isOfListOnly(): // UnknownHosts says what is wrong
 	case noMatches:
 		warnings = append(warnings,
-			"No alert matches, neither an open one nor one closed in the last 24 hours."+p.spellingAdvice())
+			"No alert"+p.forDestination()+" matches, neither an open one nor one closed in the last 24 hours."+p.spellingAdvice())
 	}
 	if p.HostsUnchecked {
 		warnings = append(warnings, "The hosts' spelling was not checked, because SCOM's list of computers cannot be read.")
@@ -162,6 +169,9 @@ func MutedAlertEffects() []string {
 func (p MutePreview) Effects() (effects []string) {
 	if p.Mute.MutesAlerts() {
 		effects = append(MutedAlertEffects(), p.Mute.AtEnd.Effect())
+	}
+	if p.Mute.MutesAlerts() && p.Mute.Destination != "" {
+		effects = append(effects, "No other destination gets the muted alerts instead, not even a catch-all.")
 	}
 	if p.Mute.Alarms {
 		effects = append(effects,

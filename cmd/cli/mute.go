@@ -32,7 +32,7 @@ through any Primary or Secondary.
 
 With the mute token in --token-file, a mute needs --host, and can have neither * nor --alarms.
 
-A mute ends within 30 days. For one that returns each week, use MuteWindows in the settings.`,
+A mute lasts at most 30 days. For one that returns each week, use MuteWindows in the settings.`,
 		Example: `  scomconnector mute --host web01 --for 8h --comment "disk swap"
   scomconnector mute --host '@servers.csv' --for 4h --at-end monitors --comment "patching"
   scomconnector mute --host sql07 --object "Orders (SALES)" --for 2d

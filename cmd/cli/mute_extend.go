@@ -19,7 +19,8 @@ func newMuteExtendCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "extend MUTE",
 		Short: "let a mute last longer",
-		Long:  `Asks for confirmation, and moves the mute's end to a later time, at most 30 days from now. The mute keeps its id.`,
+		Long: `Asks for confirmation, and moves the mute's end to a later time, at most 30 days from now or from its start.
+The mute keeps its id.`,
 		Example: `  scomconnector mute extend 1a2b3c4d --for 2h
   scomconnector mute extend 1a2b3c4d --until 07:00`,
 	}

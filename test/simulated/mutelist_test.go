@@ -123,3 +123,20 @@ func TestAnExtendedMuteHoldsItsAlertsBackUntilItsNewEnd(t *testing.T) {
 		w.awaitSentToLAM(held)
 	})
 }
+
+func TestAPreviewCountsOnlyTheAlertsOfTheMutedDestination(t *testing.T) {
+	withTeams(t, site{}, func(s *teamSite) {
+		s.raiseOn("sql07", "Database is offline")
+		s.raiseOn("iis08", "Site is down")
+		s.printerFails()
+		s.pass(10 * time.Second)
+
+		for _, team := range []string{"dba", "web", "print"} {
+			p := s.previewedMute("primary", v1.MuteSelection{Destination: team})
+			if p.Open != 1 {
+				t.Errorf("%s: got %+v, want its one alert", team, p)
+			}
+			s.textHas(fmt.Sprint(p.Effects()), "not even a catch-all")
+		}
+	})
+}

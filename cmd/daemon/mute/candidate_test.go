@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"scomconnector/cluster/state"
+	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 )
 
@@ -27,5 +28,19 @@ func TestAnObjectIsBuiltOnceForAllMutes(t *testing.T) {
 	}
 	if got := testing.AllocsPerRun(10, func() { set.LastPeriod(&port, noon) }); got > 10 {
 		t.Errorf("got %v allocations for one row, want a few", got)
+	}
+}
+
+func TestAMuteMatchesAccentsHoweverTheyAreComposed(t *testing.T) {
+	spellings := []string{"caf\u00e9", "cafe\u0301"}
+	for _, inAlert := range spellings {
+		a := &alert.Alert{Name: inAlert, Computer: inAlert + "01.contoso.com", ObjectDisplayName: inAlert}
+		for _, typed := range spellings {
+			for _, s := range []settings.MuteSelection{{Host: typed + "01"}, {Alert: typed}, {Object: typed}} {
+				if !NewMatcher(s).Matches(a) {
+					t.Errorf("%+q does not match %+q", s.Host+s.Alert+s.Object, inAlert)
+				}
+			}
+		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/mute"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 const (
@@ -142,7 +143,23 @@ func (a *Actions) unknownMuteError(id string, now time.Time) error {
 }
 
 func (a *Actions) storeMute(ctx context.Context, m state.Mute, now time.Time) error {
-	return proposalError(a.Propose(ctx, state.SetMute{Mute: m, ForgetBefore: now.Add(-mute.Retention)}))
+	others := lists.Filter(a.State.Mutes(), func(other state.Mute) bool { return other.ID != m.ID })
+	return proposalError(a.Propose(ctx, state.SetMute{Mute: m, ForgetBefore: forgetBefore(append(others, m), now)}))
+}
+
+// forgetBefore returns the end of the oldest mute that is kept. Ended mutes go after mute.Retention,
+// or earlier if the lists of hosts exceed mute.MaxHosts. It sorts the mutes.
+func forgetBefore(mutes []state.Mute, now time.Time) time.Time {
+	expiry := now.Add(-mute.Retention)
+	slices.SortFunc(mutes, func(a, b state.Mute) int { return b.Until.Compare(a.Until) })
+	hosts := 0
+	for _, m := range mutes {
+		hosts += m.Hosts.Len()
+		if hosts > mute.MaxHosts && !m.Until.After(now) && m.Until.After(expiry) {
+			return m.Until.Add(time.Millisecond)
+		}
+	}
+	return expiry
 }
 
 // listedMute returns the mute with its count and its destination's current name. If the mute is not

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -17,6 +18,7 @@ import (
 	"scomconnector/cmd/daemon/mute"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/hostname"
+	"scomconnector/poller/kit/lists"
 )
 
 // mutePair is a leader, primary, and a standby that share one state.
@@ -176,6 +178,24 @@ func TestTheMutesThatHaveNotEndedAreLimited(t *testing.T) {
 	})
 }
 
+func TestTheOldestEndedMutesMakeRoomForNewHosts(t *testing.T) {
+	inMutePair(t, func(t *testing.T, p *mutePair) {
+		long := v1.MuteOrder{Hosts: hostname.NewList(numberedHosts("sql%d", hostname.MaxListed)...), Seconds: 86400}
+		want := []string{p.mustMute(long).ID}
+		for range 20 {
+			short := v1.MuteOrder{Hosts: hostname.NewList(numberedHosts("web%d", hostname.MaxListed)...), Seconds: 60}
+			want = append(want, p.mustMute(short).ID)
+			<-time.After(time.Minute)
+		}
+
+		want = slices.Delete(want, 1, 7)
+		got := lists.Map(p.state.Mutes(), func(m state.Mute) string { return m.ID })
+		if slices.Sort(want); !slices.Equal(got, want) {
+			t.Errorf("got %q, want the active mute and the newest 14: %q", got, want)
+		}
+	})
+}
+
 func extendedOrders() []v1.MuteOrder {
 	object, monitors := muteOfHost("sql07", time.Hour), muteOfHost("sql07", time.Hour)
 	object.Object = "Sales"
@@ -208,7 +228,7 @@ func muteOfList(hosts ...string) v1.MuteOrder {
 func TestTheListsOfAllMutesHaveALimit(t *testing.T) {
 	inMutePair(t, func(t *testing.T, p *mutePair) {
 		var last v1.Mute
-		for i := range mute.MaxActiveHosts / hostname.MaxListed {
+		for i := range mute.MaxHosts / hostname.MaxListed {
 			last = p.mustMute(muteOfList(numberedHosts(fmt.Sprint("wave", i, "-%d"), hostname.MaxListed)...))
 		}
 		if _, err := p.mute(muteOfList("web01", "web02")); !strings.Contains(fmt.Sprint(err), "15,002 hosts") {

@@ -12,11 +12,14 @@ import (
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/delivery"
 	"scomconnector/cmd/daemon/mute"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/hostname"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
+	"scomconnector/poller/source"
 	"scomconnector/publisher/normalise"
 )
 
@@ -74,7 +77,7 @@ func (a *Actions) runPreview(ctx context.Context, m v1.Mute, now time.Time) mute
 		return muteResponse{Preview: &matches.preview}
 	}
 
-	switch err := a.readRecent(ctx, now, matches.add); {
+	switch err := a.readRecent(ctx, m.Destination, now, matches.add); {
 	case err == nil:
 	case ctx.Err() != nil:
 		matches.preview.Unread = "SCOM has not sent its alerts within " + human.Duration(previewReadTimeout)
@@ -97,9 +100,9 @@ func (a *Actions) runPreview(ctx context.Context, m v1.Mute, now time.Time) mute
 	return muteResponse{Preview: preview}
 }
 
-// readRecent calls onRow for each open or recently changed alert. Only one preview reads at a time,
-// to spare SCOM.
-func (a *Actions) readRecent(ctx context.Context, now time.Time, onRow func(alert.Row) error) error {
+// readRecent calls onRow for each open or recently changed alert that the destination, if any,
+// selects. Only one preview reads at a time, to spare SCOM.
+func (a *Actions) readRecent(ctx context.Context, destination string, now time.Time, onRow func(alert.Row) error) error {
 	select {
 	case a.previewLock <- struct{}{}:
 		defer func() { <-a.previewLock }()
@@ -107,15 +110,24 @@ func (a *Actions) readRecent(ctx context.Context, now time.Time, onRow func(aler
 		return ctx.Err()
 	}
 
-	source, err := a.delivery.AlertSource()
+	alerts, err := a.delivery.AlertSource()
 	if err != nil {
 		return err
 	}
-	result, err := source.Poll(ctx, alert.Query{
+	groups, selection, err := a.selectionOf(destination)
+	if err != nil {
+		return err
+	}
+	result, err := source.LimitToGroups(alerts, groups, nil).Poll(ctx, alert.Query{
 		From:          alert.MillisOf(now.Add(-previewLookback)),
 		Open:          true,
 		OpenOrChanged: true,
-	}, onRow)
+	}, func(row alert.Row) error {
+		if row.Alert == nil || !selection.Wants(row.Alert) {
+			return nil
+		}
+		return onRow(row)
+	})
 	switch {
 	case errors.Is(err, errTooManyMatches):
 		return errTooManyMatches
@@ -125,6 +137,22 @@ func (a *Actions) readRecent(ctx context.Context, now time.Time, onRow func(aler
 		return errors.New("SCOM's list of computers is still being read")
 	}
 	return nil
+}
+
+// selectionOf returns the groups and the filters of a destination. Without a destination, they select
+// every alert.
+func (a *Actions) selectionOf(destination string) (groups []string, _ *normalise.Normaliser, _ error) {
+	cfg, err := a.CurrentSettings.Get()
+	if err != nil {
+		return nil, nil, err
+	}
+	var filters normalise.Config
+	d, found := lists.Find(cfg.AlertPipelines(), func(d settings.Destination) bool { return d.Name == destination })
+	if found {
+		filters = delivery.EventConfig(a.Node, cfg, a.State.ManagementGroup(), d, 0)
+	}
+	selection, err := normalise.Compile(filters)
+	return d.Groups, selection, err
 }
 
 var errTooManyMatches = fmt.Errorf("the count stopped at %s", human.Number(maxPreviewCounted))
@@ -194,7 +222,7 @@ func (m *muteMatches) checkHosts(computers []string) {
 
 func (m *muteMatches) add(row alert.Row) error {
 	a := row.Alert
-	if a == nil || m.seen[a.ID] {
+	if m.seen[a.ID] {
 		return nil
 	}
 	m.selection.MarkHosts(a, m.hasAlert)

@@ -22,6 +22,9 @@ const maxRepeatDelay = 2 * time.Minute
 
 const maxMuteDays = int(mute.MaxDuration / (24 * time.Hour))
 
+var errMuteTooLong = invalidMuteError(
+	"it would last more than %d days: to exclude alerts for good, use a Filter or the GlobalFilter", maxMuteDays)
+
 func invalidMuteError(format string, args ...any) error {
 	return fmt.Errorf("%w: %w", api.ErrInvalidMute, fmt.Errorf(format, args...))
 }
@@ -155,24 +158,23 @@ func mutePeriod(o v1.MuteOrder, now time.Time) (from, until time.Time, err error
 	case o.Seconds < 0:
 		return from, until, invalidMuteError("its duration is negative")
 	case o.Seconds > int64(mute.MaxDuration/time.Second):
-		return from, until, invalidMuteError(
-			"it would last more than %d days: to exclude alerts for good, use a Filter or the GlobalFilter", maxMuteDays)
+		return from, until, errMuteTooLong
 	default:
 		until = from.Add(time.Duration(o.Seconds) * time.Second)
 	}
 
+	if from.Before(now) {
+		from = now
+	}
 	switch {
 	case !until.After(now):
 		err = invalidMuteError("its end, %s, is in the past: the leader's clock shows %s", human.UTC(until), human.UTC(now))
 	case !until.After(from):
 		err = invalidMuteError("its end, %s, is not after its start, %s", human.UTC(until), human.UTC(from))
-	case until.After(now.Add(mute.MaxDuration)):
-		err = invalidMuteError(
-			"its end, %s, is more than %d days from now: to exclude alerts for good, use a Filter or the GlobalFilter",
-			human.UTC(until), maxMuteDays)
-	}
-	if from.Before(now) {
-		from = now
+	case until.Sub(from) > mute.MaxDuration:
+		err = errMuteTooLong
+	case from.After(now.AddDate(1, 0, 0)):
+		err = invalidMuteError("its start, %s, is more than a year from now", human.UTC(from))
 	}
 	return from, until, err
 }
@@ -185,8 +187,8 @@ func checkExtension(m state.Mute, until, now time.Time) error {
 		return fmt.Errorf("%w: it has ended at %s, so set a new mute", api.ErrNotExtended, human.UTC(m.Until))
 	case until.Before(m.Until):
 		return fmt.Errorf("%w: %s is before its present end, %s", api.ErrNotExtended, human.UTC(until), human.UTC(m.Until))
-	case until.After(now.Add(mute.MaxDuration)):
-		return fmt.Errorf("%w: %s is more than %d days from now", api.ErrNotExtended, human.UTC(until), maxMuteDays)
+	case min(until.Sub(now), until.Sub(m.From)) > mute.MaxDuration:
+		return fmt.Errorf("%w: it would last more than %d days, until %s", api.ErrNotExtended, maxMuteDays, human.UTC(until))
 	}
 	return nil
 }
@@ -203,9 +205,9 @@ func checkMuteCapacity(stored []state.Mute, added state.Mute, now time.Time) err
 	switch {
 	case len(unended) >= mute.MaxActive:
 		err = invalidMuteError("%d mutes have not ended, and %d is the limit", len(unended), mute.MaxActive)
-	case !added.Hosts.IsZero() && hosts > mute.MaxActiveHosts:
+	case !added.Hosts.IsZero() && hosts > mute.MaxHosts:
 		err = invalidMuteError("the mutes that have not ended would list %s hosts, and %s is the limit",
-			human.Number(hosts), human.Number(mute.MaxActiveHosts))
+			human.Number(hosts), human.Number(mute.MaxHosts))
 	default:
 		return nil
 	}

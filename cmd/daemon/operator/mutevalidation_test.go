@@ -10,6 +10,7 @@ import (
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
+	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/hostname"
 )
@@ -124,7 +125,7 @@ func TestAMutesCommentIsOneShortLine(t *testing.T) {
 	}
 }
 
-func TestAMuteEndsWithinThirtyDays(t *testing.T) {
+func TestAMuteLastsAtMostThirtyDays(t *testing.T) {
 	const day = 24 * time.Hour
 	in := orderTime.Add
 	for _, c := range []struct {
@@ -141,8 +142,10 @@ func TestAMuteEndsWithinThirtyDays(t *testing.T) {
 		{order: v1.MuteOrder{Seconds: 60, Until: in(day)}, refusal: "both"},
 		{order: v1.MuteOrder{Seconds: -60}, refusal: "negative"},
 		{order: v1.MuteOrder{Seconds: math.MaxInt64}, refusal: "more than 30 days"},
-		{order: v1.MuteOrder{From: in(29 * day), Seconds: 2 * 86400}, refusal: "more than 30 days from now"},
-		{order: v1.MuteOrder{Until: in(30*day + time.Second)}, refusal: "more than 30 days from now"},
+		{order: v1.MuteOrder{From: in(34 * day), Seconds: 4 * 3600}, from: in(34 * day), until: in(34*day + 4*time.Hour)},
+		{order: v1.MuteOrder{From: in(34 * day), Until: in(65 * day)}, refusal: "more than 30 days"},
+		{order: v1.MuteOrder{From: in(366 * day), Seconds: 60}, refusal: "more than a year from now"},
+		{order: v1.MuteOrder{Until: in(30*day + time.Second)}, refusal: "more than 30 days"},
 		{order: v1.MuteOrder{Until: orderTime}, refusal: "in the past"},
 		{order: v1.MuteOrder{From: in(day), Until: in(time.Hour)}, refusal: "not after its start"},
 	} {
@@ -152,6 +155,14 @@ func TestAMuteEndsWithinThirtyDays(t *testing.T) {
 		if err == nil && !asWanted {
 			t.Errorf("%+v: got %v to %v, want %v to %v", c.order, from, until, c.from, c.until)
 		}
+	}
+}
+
+func TestAMuteForNextMonthCanBeExtended(t *testing.T) {
+	from := orderTime.AddDate(0, 0, 34)
+	m := state.Mute{From: from, Until: from.Add(time.Hour)}
+	if err := checkExtension(m, from.Add(2*time.Hour), orderTime); err != nil {
+		t.Error(err)
 	}
 }
 
