@@ -1,6 +1,8 @@
 package api
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -8,6 +10,7 @@ import (
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/hostname"
+	"scomconnector/poller/kit/human"
 )
 
 // newMuteAction mutes a selection that the operator types in, such as a server that has no alert
@@ -60,21 +63,39 @@ func (s *server) addTypedMute(r *http.Request, by string, f formValues) (writeRe
 		Alert:  strings.TrimSpace(f["alert"]),
 		Object: strings.TrimSpace(f["object"]),
 	}
-	if strings.TrimSpace(f["host"]) != "" {
-		hosts, err := hostname.Parse(f["host"])
-		if err != nil {
-			return writeResult{}, fmt.Errorf("%w: the list of hosts %w", ErrInvalidMute, err)
-		}
-		selection.SetHosts(hosts)
+	pasted, err := s.pastedHosts(r.Context(), f["host"])
+	if errors.Is(err, hostname.ErrSeveralColumns) {
+		err = fmt.Errorf("%w: paste only one of them", err)
 	}
+	if err != nil {
+		return writeResult{}, fmt.Errorf("%w: the list of hosts %w", ErrInvalidMute, err)
+	}
+	selection.SetHosts(pasted.Hosts)
 
 	added, err := s.addMuteFromForm(r, by, selection, f)
 	if err != nil {
 		return added, err
 	}
 
+	if pasted.Heading != "" {
+		added.outcome.Text += fmt.Sprintf(" Its hosts are those below the heading %q.", human.Clip(pasted.Heading, 60))
+	}
+	if pasted.Warning != "" {
+		added.outcome.Warning = human.Join(" ", "The list "+pasted.Warning+".", added.outcome.Warning)
+	}
 	mute := added.body.(v1.Mute)
 	added.outcome.Mute = &page.MuteForm{What: mute.String(), Comment: mute.Comment}
 	s.addMutePreview(r.Context(), added.outcome.Mute, selection)
 	return added, nil
+}
+
+func (s *server) pastedHosts(ctx context.Context, text string) (hostname.Selection, error) {
+	if strings.TrimSpace(text) == "" {
+		return hostname.Selection{}, nil
+	}
+	table, err := hostname.ReadTable(text)
+	if err != nil {
+		return hostname.Selection{}, err
+	}
+	return table.Hosts("", func() []string { return s.deps.Actions.Computers(ctx) })
 }

@@ -119,6 +119,9 @@ type Actions interface {
 	// PreviewMute validates a request as Mute does, and reports which alerts match. It waits up to
 	// 8 s for SCOM, and succeeds even if SCOM is unreachable.
 	PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePreview, error)
+	// Computers returns the computers that SCOM lists, without their domains. It returns none if they
+	// cannot be read within 10 s.
+	Computers(ctx context.Context) []string
 }
 
 // Limits of a request.

@@ -62,6 +62,14 @@ func (s *server) previewMute(r *http.Request, _ string, o v1.MuteOrder) (writeRe
 	return writeResult{body: preview, auditText: auditText}, err
 }
 
+// listComputers needs a token that may mute, because it can cause a query of SCOM.
+func (s *server) listComputers(r *http.Request, _ string) (writeResult, error) {
+	return writeResult{
+		body:      v1.ComputerList{Computers: s.deps.Actions.Computers(r.Context())},
+		auditText: "list of SCOM's computers for a mute; nothing was changed",
+	}, nil
+}
+
 // requestedSelection describes the selection of an unvalidated request for the audit log.
 func requestedSelection(o v1.MuteOrder) string {
 	if o.MuteSelection == (v1.MuteSelection{}) {

@@ -51,6 +51,8 @@ func (n *node) PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePreview,
 	return v1.MutePreview{Mute: m}, err
 }
 
+func (*node) Computers(context.Context) []string { return []string{"web01"} }
+
 func TestMutesAreListedAlsoWhenThereAreNone(t *testing.T) {
 	n := &node{status: healthy()}
 	n.status.Mutes = nil

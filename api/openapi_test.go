@@ -120,6 +120,7 @@ func TestOpenAPINamesEveryField(t *testing.T) {
 		reflect.TypeFor[v1.Members](), reflect.TypeFor[v1.Leadership](), reflect.TypeFor[v1.LogLevel](),
 		reflect.TypeFor[v1.CursorList](), reflect.TypeFor[v1.RewindOrder](), reflect.TypeFor[v1.Rewound](), reflect.TypeFor[v1.TryOrder](), reflect.TypeFor[v1.Tried](), reflect.TypeFor[v1.Trace](), reflect.TypeFor[v1.Simulation](), reflect.TypeFor[v1.Sent](), reflect.TypeFor[v1.History](),
 		reflect.TypeFor[v1.Plan](), reflect.TypeFor[v1.MuteList](), reflect.TypeFor[v1.MuteOrder](), reflect.TypeFor[v1.MutePreview](),
+		reflect.TypeFor[v1.ComputerList](),
 		reflect.TypeFor[v1.MaintenanceOrder](), reflect.TypeFor[v1.TransferOrder](), reflect.TypeFor[v1.TakeoverOrder](),
 	} {
 		compareSchema(t, schemas, typ, seen)

@@ -77,6 +77,7 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	write(http.MethodPost, "/api/v1/alerts/send-open", remoteTimeout, withJSONBody(s.sendOpen))
 	postMute("/api/v1/mutes", writeTimeout, withJSONBody(s.addMute))
 	postMute("/api/v1/mutes/preview", remoteTimeout, withJSONBody(s.previewMute))
+	postMute("/api/v1/mutes/computers", remoteTimeout, s.listComputers)
 	r.Handle("/api/v1/mutes/{id}", s.actionRoute(endMuteAction)).Methods(http.MethodDelete)
 	r.Handle("/api/v1/mutes/{id}/extend", s.actionRoute(extendMuteAction)).Methods(http.MethodPost)
 	write(http.MethodPost, "/api/v1/try", remoteTimeout, withJSONBody(s.try))

@@ -37,3 +37,10 @@ func (c *Client) ExtendMute(ctx context.Context, id string, until time.Time) (v1
 func (c *Client) PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePreview, error) {
 	return post[v1.MutePreview](ctx, c, "/api/v1/mutes/preview", o, remoteTimeout)
 }
+
+// Computers returns the computers that SCOM lists, without their domains, or none if SCOM's list
+// cannot be read.
+func (c *Client) Computers(ctx context.Context) ([]string, error) {
+	list, err := post[v1.ComputerList](ctx, c, "/api/v1/mutes/computers", struct{}{}, remoteTimeout)
+	return list.Computers, err
+}

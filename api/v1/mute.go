@@ -135,6 +135,12 @@ type MuteList struct {
 	Mutes []Mute `json:"mutes"`
 }
 
+// ComputerList has the computers that SCOM lists, in lower case and without their domains. It has
+// none if SCOM's list cannot be read.
+type ComputerList struct {
+	Computers []string `json:"computers,omitempty"`
+}
+
 // MuteOrder is a request to create a mute. Either Until or Seconds must be set.
 type MuteOrder struct {
 	MuteSelection

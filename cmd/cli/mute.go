@@ -49,14 +49,26 @@ A mute lasts at most 30 days. For one that returns each week, use MuteWindows in
 	)
 	var typed muteFlags
 	var request v1.MuteOrder
+	var sources hostSources
 	typed.define(cmd.Flags())
 	cmd.PreRunE = func(*cobra.Command, []string) (err error) {
+		if sources, err = typed.hosts.read(); err != nil {
+			return usageError{err}
+		}
+		if typed.column != "" && len(sources.files) == 0 {
+			return usageError{errors.New("--column needs --host @FILE")}
+		}
 		if request, err = typed.request(time.Now()); err != nil {
 			return usageError{err}
 		}
 		return nil
 	}
 	return changeCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, _ string) error {
+		hosts, err := sources.hosts(ctx, t, n, strings.TrimSpace(string(typed.column)))
+		if err != nil {
+			return err
+		}
+		request.SetHosts(hosts)
 		return addMute(ctx, t, n, request)
 	})
 }
@@ -73,6 +85,7 @@ func newMuteRemoveCommand() *cobra.Command {
 // muteFlags holds the flags of the mute command, not yet parsed.
 type muteFlags struct {
 	hosts                      hostsFlag
+	column                     singleValueFlag
 	alert, object, destination singleValueFlag
 	all, alarms                bool
 	length, from, until        singleValueFlag // --for, --from and --until
@@ -83,8 +96,9 @@ type muteFlags struct {
 func (f *muteFlags) define(flags *pflag.FlagSet) {
 	flags.Var(&f.hosts, "host",
 		"`HOST` a server, as in Computers: a name without a domain matches in any domain, and * replaces any part. "+
-			"Repeat it for up to 1,000 servers, or give @FILE: a list, or a CSV with a heading such as Host or Name. "+
+			"Repeat it for up to 1,000 servers, or give @FILE: a list, or a CSV with headings. "+
 			"In PowerShell, quote '@FILE'")
+	flags.Var(&f.column, "column", "`HEADING` the column of @FILE that has the servers; by default, the one whose servers SCOM lists")
 	flags.Var(&f.alert, "alert", "`NAME` the alert's whole name, in any letter case")
 	flags.Var(&f.object, "object",
 		"`OBJECT` the whole object, such as a disk or a database, as the alert's title shows it, in any letter case")
@@ -101,7 +115,8 @@ func (f *muteFlags) define(flags *pflag.FlagSet) {
 	flags.StringVar(&f.comment, "comment", "", "`TEXT` why, for the other operators")
 }
 
-// request converts the flags to a request for a mute. A time without a zone is in the zone of now.
+// request converts the flags to a request for a mute, without its hosts. A time without a zone is in
+// the zone of now.
 func (f *muteFlags) request(now time.Time) (request v1.MuteOrder, err error) {
 	selection := v1.MuteSelection{
 		Alert:       string(f.alert),
@@ -110,17 +125,12 @@ func (f *muteFlags) request(now time.Time) (request v1.MuteOrder, err error) {
 		All:         f.all,
 		Alarms:      f.alarms,
 	}
-	hosts, err := f.hosts.read()
-	if err != nil {
-		return request, err
-	}
-	selection.SetHosts(hosts)
 	request = v1.MuteOrder{MuteSelection: selection, Comment: f.comment}
 	length := string(f.length)
 	from := string(f.from)
 	until := string(f.until)
 	switch {
-	case request.MuteSelection == v1.MuteSelection{}:
+	case len(f.hosts) == 0 && selection == v1.MuteSelection{}:
 		return request, errors.New(
 			"mute needs --host, --alert, --object, --destination, --alarms or --all; mute list shows the mutes")
 	case length == "" && until == "":

@@ -3,6 +3,7 @@ package cli
 import (
 	"encoding/binary"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -42,8 +43,10 @@ func TestHostsComeFromFlagsAndFromFilesAsPowerShellSavesThem(t *testing.T) {
 	}
 
 	flag := hostsFlag{"web01", "@" + filepath.Join(dir, "servers.csv"), "db01, db02"}
-	want := []string{"web01", "münchen01", "db01", "db02"}
-	if got, err := flag.read(); err != nil || !slices.Equal(got, want) {
+	sources, err := flag.read()
+	must(t, err)
+	want := []string{"web01", "db01", "db02", "münchen01"}
+	if got, err := sources.hosts(t.Context(), terminal{err: io.Discard}, nil, "Name"); err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q and the error %v, want %q", got, err, want)
 	}
 

@@ -242,7 +242,7 @@ func TestAPreviewNamesTheCriticalAlertsThatWouldLoseTheirLastPager(t *testing.T)
 	})
 }
 
-func TestTwoDestinationsEachListFifteenHundredServers(t *testing.T) {
+func TestTwoDestinationsEachListFifteenHundredServers_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withTeams(t, site{nodes: 2}, func(s *teamSite) {
 		var hosts []string

@@ -3,6 +3,7 @@ package simulated
 import (
 	"fmt"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +11,8 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/hostname"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/rig"
 	"scomconnector/test/testmain"
 )
 
@@ -84,6 +87,28 @@ func TestThePreviewOfAListNamesTheHostsThatSCOMDoesNotKnow(t *testing.T) {
 	})
 }
 
+func TestAListOfVirtualMachinesNeverMutesTheirHypervisors(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	withRecipe(t, printedRecipe(t, "pagerduty"), site{nodes: 2}, func(v *vendorSite) {
+		v.group.SetComputers("web01.contoso.com", "hv01.contoso.com")
+		muteFile := func(text string) string {
+			dir := t.TempDir()
+			rig.WriteSecret(t, dir, "list.csv", text)
+			return "mute --for 4h --yes --url http://" + host("secondary") + ":8085 --host @" + filepath.Join(dir, "list.csv")
+		}
+
+		machines := muteFile("VMName,State,ComputerName\nweb01,Running,hv01\nnew07,Running,hv01\n")
+		v.runs(machines, 2, `"VMName" and "ComputerName": choose one with --column`)
+		v.runs(machines+" --column VMName", 0, "on web01 and new07", "1 of the 2 hosts: new07")
+		plan := muteFile("#;Owner;Rechner\n1;ann;web01\n2;bob;new07\n;;Total\n")
+		v.runs(plan, 0, `the heading "Rechner"`, "on web01 and new07", "no host in line 4")
+
+		v.consoles[0].SetFaults(scomtest.Faults{Hang: true})
+		v.runs(plan, 2, "SCOM's list of computers cannot be read")
+		v.runs(plan+" --column Rechner --json", 0, `"new07"`)
+	})
+}
+
 func TestTheMuteFormTakesAPastedTable(t *testing.T) {
 	inWorld(t, site{settings: quick}, func(w *world) {
 		w.group.SetComputers("web01.contoso.com", "web02.contoso.com", "web03.contoso.com")
@@ -94,10 +119,10 @@ func TestTheMuteFormTakesAPastedTable(t *testing.T) {
 			return result
 		}
 
-		w.textHas(paste("web01\tann\r\nweb02\tbob"), "nothing was muted", "no heading says which has the hosts", "web02 bob")
-		w.textHas(paste("Server\r\n"), "nothing was muted", "names no host")
-		w.textHas(paste("Owner\tServer\r\nann\tweb01\r\nann\tweb02\r\nbob\tweb03\r\nbob\twbe04\r\n"),
-			"on web01, web02 and 2 more", "1 of the 4 hosts: wbe04.")
+		w.textHas(paste("web01\tann\r\nweb02\tbob"), "nothing was muted", "no headings", "web02 bob")
+		w.textHas(paste("VM\tHost\r\nweb01\tweb02"), "nothing was muted", "paste only one")
+		w.textHas(paste("Owner\tServer\r\nann\tweb01\r\nann\tweb02\r\nbob\tweb03\r\nbob\twbe04\r\nTotal\t4"),
+			"on web01, web02 and 2 more", "no host in line 6", "1 of the 4 hosts: wbe04.")
 		w.textHas(mainText(w.get("primary", "/mutes")), "web01 web02 web03 wbe04")
 	})
 }

@@ -20,6 +20,7 @@ const (
 	endMuteCall     rpc.Call[muteRequest, muteResponse] = "end mute"
 	extendMuteCall  rpc.Call[muteRequest, muteResponse] = "prolong mute"
 	previewMuteCall rpc.Call[muteRequest, muteResponse] = "preview mute"
+	computersCall   rpc.Call[muteRequest, muteResponse] = "computers"
 
 	// A node of the previous release sends these calls for a mute with Hosts.
 	listMuteCall        rpc.Call[muteRequest, muteResponse] = "list mute"
@@ -36,9 +37,10 @@ type muteRequest struct {
 // muteResponse has at most one field set. If none is, the node does not lead or has not finished,
 // and the caller repeats the request.
 type muteResponse struct {
-	Mute      *v1.Mute        `json:"mute,omitempty"`
-	Preview   *v1.MutePreview `json:"preview,omitempty"`
-	Rejection *muteRejection  `json:"refusal,omitempty"`
+	Mute      *v1.Mute         `json:"mute,omitempty"`
+	Preview   *v1.MutePreview  `json:"preview,omitempty"`
+	Computers *v1.ComputerList `json:"computers,omitempty"`
+	Rejection *muteRejection   `json:"refusal,omitempty"`
 }
 
 // muteRejection carries an API error from the leader to the calling node.
@@ -141,7 +143,7 @@ func (a *Actions) callLeaderForMute(
 		case rejection.Code == faultTermOver:
 		case resp.Rejection != nil:
 			return resp, &api.HintedError{Err: rejection, Hint: rejection.Hint}
-		case resp.Mute != nil, resp.Preview != nil:
+		case resp.Mute != nil, resp.Preview != nil, resp.Computers != nil:
 			return resp, nil
 		}
 
