@@ -65,7 +65,7 @@ func (s *server) previewMute(r *http.Request, _ string, o v1.MuteOrder) (writeRe
 // listComputers needs a token that may mute, because it can cause a query of SCOM.
 func (s *server) listComputers(r *http.Request, _ string) (writeResult, error) {
 	return writeResult{
-		body:      v1.ComputerList{Computers: s.deps.Actions.Computers(r.Context())},
+		body:      v1.ComputerList{Computers: append([]string{}, s.deps.Actions.Computers(r.Context())...)},
 		auditText: "list of SCOM's computers for a mute; nothing was changed",
 	}, nil
 }

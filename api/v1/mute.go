@@ -138,7 +138,7 @@ type MuteList struct {
 // ComputerList has the computers that SCOM lists, in lower case and without their domains. It has
 // none if SCOM's list cannot be read.
 type ComputerList struct {
-	Computers []string `json:"computers,omitempty"`
+	Computers []string `json:"computers"`
 }
 
 // MuteOrder is a request to create a mute. Either Until or Seconds must be set.

@@ -27,8 +27,9 @@ var (
 	decoration = regexp.MustCompile(`(?i)^(sep=.?|-+|#)$`)
 	// printedColumns matches the line that PowerShell prints below several headings.
 	printedColumns = regexp.MustCompile(`^-+( +-+)+$`)
-	// numberHeading matches the heading # at the start of a line, which does not begin a comment.
-	numberHeading = regexp.MustCompile(`(?m)^#[\t;,]`)
+	// noComment matches a row whose first cell is the heading #, a number such as #1, or Excel's error
+	// such as #REF!. A row whose number was replaced with # is a comment, and has its host's digits.
+	noComment = regexp.MustCompile(`(?m)^#( *[\t;,][^1-9\n]*$|(\d+|N/?[AV]|[A-Z/0]+[!?])[\t;,])`)
 
 	lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
@@ -53,9 +54,7 @@ func ReadTable(text string) (Table, error) {
 		return nil, errors.New(`is not text in UTF-8: in Excel, save it as "CSV UTF-8"`)
 	}
 	text = lineEnds.Replace(strings.TrimPrefix(text, "\ufeff"))
-	if at := numberHeading.FindStringIndex(text); at != nil {
-		text = text[:at[0]] + " " + text[at[0]:]
-	}
+	text = noComment.ReplaceAllString(text, " $0")
 
 	var table Table
 	mostSplit := -1

@@ -32,6 +32,7 @@ func TestEveryFormOfAListGivesTheSameHosts(t *testing.T) {
 		"a title":           "Patch night, wave 1\n\nHost\nweb01.contoso.com\ndb-02\n",
 		"a table's title":   "January;;\nOwner;Server name;Wave\nann;web01.contoso.com;1\nbob;db-02;2\n",
 		"a numbered plan":   "#,Server,Start\n1,web01.contoso.com,2027-01-12T22:00Z\n2,db-02,2027-01-12T23:00Z\n",
+		"signs in cells":    "# , Server\n#1,web01.contoso.com\n#,web03\n#REF!,db-02\n",
 		"sep":               "sep=;\r\nHost;Path\r\nweb01.contoso.com;CN=a,OU=b,DC=c\r\ndb-02;CN=d,OU=e,DC=f\r\n",
 		"copied cells":      "Owner\tNote\tHost\n\t\tweb01.contoso.com\nbob\t\"two\nlines\"\tdb-02\n",
 		"another code page": "Host,Owner\nweb01.contoso.com,M\xfcller\ndb-02,19\" rack\n",
