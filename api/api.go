@@ -99,8 +99,8 @@ type Actions interface {
 	// ErrSimulationNotRun.
 	Simulate(ctx context.Context, text []byte, q v1.SimulateQuery) (v1.Simulation, error)
 	// TestSettings tests the new addresses and secrets in the settings in text. Its error may wrap
-	// ErrTestNotRun or ErrInvalid.
-	TestSettings(ctx context.Context, text []byte) ([]v1.ServerTest, error)
+	// ErrTestNotRun, ErrInvalid or, without force, ErrNeedsForce.
+	TestSettings(ctx context.Context, text []byte, force bool) ([]v1.ServerTest, error)
 	// ConfirmVanished confirms that the alerts which SCOM no longer returns are really gone. It
 	// also confirms that the open alerts which were skipped when the cluster was rebuilt from a
 	// backup need not be sent. It returns both counts. On a node that does not poll, its error

@@ -92,7 +92,7 @@ func (n *node) ConfirmVanished(context.Context) (v1.Vanished, error) {
 
 func (n *node) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) { return n.try.Try(ctx, o) }
 
-func (*node) TestSettings(context.Context, []byte) ([]v1.ServerTest, error) {
+func (*node) TestSettings(context.Context, []byte, bool) ([]v1.ServerTest, error) {
 	return nil, fmt.Errorf("%w: no leader is known", ErrTestNotRun)
 }
 

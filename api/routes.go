@@ -64,7 +64,7 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	r.Handle(closePath, http.HandlerFunc(s.handleClose)).Methods(http.MethodPost)
 	r.Handle("/api/v1/parked-requests/{id}/retry", s.actionRoute(retryRequestAction)).Methods(http.MethodPost)
 	r.Handle("/api/v1/parked-requests/{id}", s.actionRoute(removeRequestAction)).Methods(http.MethodDelete)
-	write(http.MethodPut, "/api/v1/config", writeTimeout, s.applyConfig)
+	write(http.MethodPut, "/api/v1/config", remoteTimeout, s.applyConfig)
 	write(http.MethodPost, "/api/v1/config/preview", writeTimeout, s.previewConfig)
 	write(http.MethodPost, "/api/v1/config/proxy-passwords", remoteTimeout, withJSONBody(s.proxyPasswords))
 	write(http.MethodPost, "/api/v1/config/test", remoteTimeout, s.testConfig)

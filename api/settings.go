@@ -41,7 +41,7 @@ type Settings interface {
 	// Apply puts c.Text into use if c.ExpectedVersion is still the current version, and returns
 	// once this node has the new version. If the text is already in use, Apply succeeds without a
 	// new version, whatever c.ExpectedVersion is: a client that retries after a lost response must
-	// not get a conflict.
+	// not get a conflict. Its error may wrap ErrNeedsForce.
 	Apply(ctx context.Context, c SettingsChange) (ApplyResult, error)
 }
 
@@ -51,6 +51,7 @@ type SettingsChange struct {
 	ExpectedVersion uint64 // the version to replace; 0 if there is none yet
 	SecretsVersion  uint64 // the version whose secrets replace "(hidden)" in Text; 0 for the version in use
 	Author          string
+	Force           bool // the change may send a stored secret to a new host, or leave alerts without a pager
 }
 
 // ApplyResult is the result of Settings.Apply.
@@ -62,6 +63,11 @@ type ApplyResult struct {
 // ErrWitnessSettings is returned when a witness receives a change or a test of the settings.
 var ErrWitnessSettings = newStatusError(http.StatusForbidden, "a witness cannot change the settings",
 	"use the Primary or the Secondary; nothing was changed")
+
+// ErrNeedsForce means that a change would send a stored secret to a new host, or leave Critical
+// alerts without a pager. Nothing was changed or sent.
+var ErrNeedsForce = newStatusError(http.StatusConflict, "nothing was changed",
+	"if that is meant, add --force, or force=true in the API; in place of a reload, run scomconnector config apply --force FILE")
 
 func (s *server) config(w http.ResponseWriter, r *http.Request) {
 	settings, err := s.requestedVersion(r)
@@ -126,12 +132,15 @@ func (s *server) applyConfig(r *http.Request, by string) (writeResult, error) {
 }
 
 func readSettingsChange(r *http.Request) (c SettingsChange, err error) {
+	c.Force = isForced(r)
 	c.SecretsVersion, err = versionParam(r, "from")
 	if err == nil {
 		c.Text, err = readSettingsText(r)
 	}
 	return c, err
 }
+
+func isForced(r *http.Request) bool { return r.URL.Query().Get("force") == "true" }
 
 // previewConfig needs write access, because its result reveals whether a value equals a secret in
 // use.
@@ -169,8 +178,8 @@ func (s *server) testConfig(r *http.Request, _ string) (writeResult, error) {
 		return writeResult{}, err
 	}
 
-	servers, err := s.deps.Actions.TestSettings(r.Context(), text)
-	if errors.Is(err, ErrInvalid) || errors.Is(err, ErrWitnessSettings) { // nothing was sent
+	servers, err := s.deps.Actions.TestSettings(r.Context(), text, isForced(r))
+	if errors.Is(err, ErrInvalid) || errors.Is(err, ErrWitnessSettings) || errors.Is(err, ErrNeedsForce) { // nothing was sent
 		preview.Warnings = nil
 	}
 

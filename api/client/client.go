@@ -54,6 +54,9 @@ type Client struct {
 	// HTTP sends the requests. The client that New sets ignores proxy variables, as the node does.
 	// It may be replaced before the first call.
 	HTTP *http.Client
+	// ForcesSettings lets ApplySettings and TestSettings send a stored secret to a new host, and
+	// leave Critical alerts without a pager.
+	ForcesSettings bool
 }
 
 // New returns a client for the node at base, such as "http://scomc1.contoso.com:8085". The token

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/url"
 
 	v1 "scomconnector/api/v1"
 )
@@ -42,12 +43,12 @@ func (c *Client) ProxyPasswords(ctx context.Context, o v1.ProxyPasswordOrder) ([
 // from an older version, from names that version, so that its hidden secrets are kept. Otherwise
 // from is 0.
 func (c *Client) ApplySettings(ctx context.Context, text []byte, baseVersion, from uint64) (v1.SettingsApplied, error) {
-	path := withFromParam("/api/v1/config", from)
 	return fetch[v1.SettingsApplied](ctx, c, request{
 		method:  http.MethodPut,
-		path:    path,
+		path:    c.settingsPath("/api/v1/config", from),
 		ifMatch: fmt.Sprintf("%q", fmt.Sprint(baseVersion)),
 		body:    text,
+		timeout: remoteTimeout,
 	})
 }
 
@@ -56,16 +57,20 @@ func (c *Client) ApplySettings(ctx context.Context, text []byte, baseVersion, fr
 func (c *Client) PreviewSettings(ctx context.Context, text []byte, from uint64) (v1.SettingsPreview, error) {
 	return fetch[v1.SettingsPreview](ctx, c, request{
 		method: http.MethodPost,
-		path:   withFromParam("/api/v1/config/preview", from),
+		path:   c.settingsPath("/api/v1/config/preview", from),
 		body:   text,
 	})
 }
 
-func withFromParam(path string, version uint64) string {
-	if version == 0 {
-		return path
+func (c *Client) settingsPath(path string, from uint64) string {
+	query := url.Values{}
+	if from > 0 {
+		query.Set("from", fmt.Sprint(from))
 	}
-	return fmt.Sprintf("%s?from=%d", path, version)
+	if c.ForcesSettings {
+		query.Set("force", "true")
+	}
+	return (&url.URL{Path: path, RawQuery: query.Encode()}).String()
 }
 
 // TestSettings makes the leader test those addresses and secrets in text that differ from the
@@ -73,7 +78,7 @@ func withFromParam(path string, version uint64) string {
 func (c *Client) TestSettings(ctx context.Context, text []byte) ([]v1.ServerTest, error) {
 	t, err := fetch[v1.SettingsTested](ctx, c, request{
 		method:  http.MethodPost,
-		path:    "/api/v1/config/test",
+		path:    c.settingsPath("/api/v1/config/test", 0),
 		body:    text,
 		timeout: remoteTimeout,
 	})

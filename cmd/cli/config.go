@@ -58,8 +58,9 @@ func newConfigReloadCommand() *cobra.Command {
 		Use:   "reload",
 		Short: "apply the edited file of this machine's node",
 		Long: `Applies the edited ` + settings.ClusterFileName + ` of this machine's node, as systemctl reload and SIGHUP do.
-It refuses if the settings in use have changed since the node last loaded that file, or if the preview shows that a
-destination would no longer receive anything. It does apply an older copy that was put in the file's place.
+It refuses if the settings in use have changed since the node last loaded that file, or if the change needs --force,
+as when a stored secret would go to a new host. Then run config apply --yes --force with that file. A reload does apply
+an older copy that was put in the file's place.
 
 A restart applies the file too, unless it removes a destination or is closer to an earlier version than to the one in
 use. If the edit affects what is sent, the restarted node first waits until SCOM responds.`,
@@ -112,10 +113,11 @@ on all nodes. Every reachable node checks the text, and the secrets and certific
 wrong, it is listed and nothing is changed. Where FILE has a secret that secret set has replaced, the newer one stays.
 
 The test takes up to 30 seconds and pages nobody; reload and rollback make none. A rejected secret needs --force,
-unless the one in use is rejected too. An unreachable server needs another confirmation. "not tested" is normal where
-only an alert could prove delivery, as with pagers, webhooks and several chats. To avoid a lockout, an account
-is not tested after several failed logons: wait until the time that is printed, or add --force. A mistake that an
-earlier release accepted in the settings, such as severity == 'Fatal', causes only a warning.`,
+unless the one in use is rejected too. An unreachable server, and a stored secret at a new host, need a person's
+confirmation or --force; --yes is not enough. "not tested" is normal where only an alert could prove delivery, as with
+pagers, webhooks and several chats. To avoid a lockout, an account is not tested after several failed logons: wait
+until the time that is printed, or add --force. A mistake that an earlier release accepted in the settings, such as
+severity == 'Fatal', causes only a warning.`,
 		Example: `  scomconnector config apply new.json --url https://scomc1:8085 --ca cluster-ca.crt --token-file operator-token`,
 	}, applyConfig)
 }
@@ -129,8 +131,8 @@ address and account are the same.`,
 		Example: `  scomconnector config rollback --yes`,
 	}
 	oldSecrets := cmd.Flags().Bool("old-secrets", false, "also undo secret set")
-	return changeCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, version string) error {
-		return rollbackConfig(ctx, t, n, version, *oldSecrets)
+	return forcibleSettingsCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, version string, force bool) error {
+		return rollbackConfig(ctx, t, n, version, *oldSecrets, force)
 	})
 }
 
@@ -160,7 +162,8 @@ func forcibleSettingsCommand(
 	cmd *cobra.Command, do func(ctx context.Context, t terminal, n *nodeClient, file string, force bool) error,
 ) *cobra.Command {
 	force := cmd.Flags().Bool("force", false,
-		"apply even if a new secret or group is rejected, a destination would get nothing, or a Critical alert no pager")
+		"apply even if a test fails, a stored secret would go to a new host, a destination would get nothing, "+
+			"or a Critical alert no pager")
 	return changeCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, file string) error {
 		if err := n.rejectWitness(ctx); err != nil {
 			return err

@@ -27,7 +27,7 @@ type settingsChange struct {
 	name            string      // names the text in messages
 	text            []byte
 	rollbackVersion uint64 // the version that a rollback restores; 0 for any other change
-	force           bool   // apply even if a secret is rejected, or alerts would be lost; see lossIn
+	force           bool   // apply in spite of a failed test, a secret's new receiver, or a loss of alerts
 	diff            settings.Difference
 	replacedAt      time.Time // for a rollback: when rollbackVersion was replaced
 	earlierTexts    [][]byte  // for a rollback: the versions before the current one, back to rollbackVersion
@@ -256,7 +256,7 @@ func (p *settingsChange) apply(ctx context.Context, t terminal) error {
 	}
 	p.printWarnings(ctx, t)
 	if loss != nil && p.node.yes {
-		return hintedError{err: loss, hint: "correct the Filter, or repeat with --force"}
+		return hintedError{err: loss, hint: "correct the selection of alerts, or repeat with --force"}
 	}
 
 	question := "Apply this on all nodes? [y/N]"
@@ -269,6 +269,7 @@ func (p *settingsChange) apply(ctx context.Context, t terminal) error {
 		return err
 	}
 
+	p.node.ForcesSettings = p.force || !p.node.yes // a person has seen the warnings, and has confirmed them
 	applied, err := p.testAndApply(ctx, t)
 	if err != nil {
 		if hinted, ok := errors.AsType[hintedError](withHint(err)); ok {

@@ -32,9 +32,8 @@ func changesKey(diff settings.Difference, prefixes []string) bool {
 }
 
 // previewDelivery simulates the change on the last day's alerts and prints the result, if the
-// change can affect delivery. The result is zero if the simulation is skipped or fails, and for a
-// removal, whose losses are intended. The error is daemon.ErrAwaitsSCOM, for a node that has just
-// started.
+// change can affect delivery. The result is zero if the simulation is skipped or fails. The error
+// is daemon.ErrAwaitsSCOM, for a node that has just started.
 func (p *settingsChange) previewDelivery(ctx context.Context, t terminal) (v1.Simulation, error) {
 	// Masking does not hide the addresses.
 	inUse, _ := settings.ParseCluster("", []byte(p.current.Text), settings.Options{})
@@ -42,12 +41,6 @@ func (p *settingsChange) previewDelivery(ctx context.Context, t terminal) (v1.Si
 	origins := inUse.OriginsOf(next)
 	sameReceivers := len(origins.Moves(next)) == 0 && len(origins.Notes(inUse, next)) == 0
 	affectsDelivery := p.changesKey(simulatedKeyPrefixes) || p.generated || !sameReceivers
-	if p.onlyRemoves {
-		// A catch-all takes over alerts, and teams may leave a gap. The loss of the last pager has its
-		// own warning.
-		affectsDelivery = slices.ContainsFunc(inUse.AlertPipelines(), settings.Destination.IsCatchAll) ||
-			slices.ContainsFunc(next.AlertPipelines(), settings.Destination.Pages)
-	}
 	if !affectsDelivery || p.current.Version == 0 {
 		return v1.Simulation{}, nil
 	}
@@ -68,7 +61,7 @@ func (p *settingsChange) previewDelivery(ctx context.Context, t terminal) (v1.Si
 			printEffects(t, result)
 			printOrphans(t, result.Orphans)
 		}
-		return v1.Simulation{}, nil
+		return result, nil
 	}
 	if p.generated { // show only the new destination
 		result.Destinations = slices.DeleteFunc(result.Destinations, func(d v1.SimulatedDestination) bool {

@@ -9,16 +9,13 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-func rollbackConfig(ctx context.Context, t terminal, n *nodeClient, typed string, oldSecrets bool) error {
+func rollbackConfig(ctx context.Context, t terminal, n *nodeClient, typed string, oldSecrets, force bool) error {
 	from, err := parseSettingsVersion(typed)
 	if err != nil {
 		return err
 	}
-	if err := n.rejectWitness(ctx); err != nil {
-		return err
-	}
 
-	p := &settingsChange{node: n, rollbackVersion: from, force: true}
+	p := &settingsChange{node: n, rollbackVersion: from, force: force}
 	if err := p.loadRollback(ctx); err != nil {
 		return err
 	}

@@ -50,8 +50,8 @@ func (n *nodeClient) testServers(ctx context.Context, t terminal, text []byte, f
 				"If you are sure, --force applies it. A wrong one can stop delivery",
 		}
 	}
-	if !force && slices.ContainsFunc(results, func(s v1.ServerTest) bool { return s.Result == v1.TestFailed }) {
-		return results, n.confirmWith(t, "The test has failed. Apply the change anyway? [y/N]", "y", "yes")
+	if slices.ContainsFunc(results, func(s v1.ServerTest) bool { return s.Result == v1.TestFailed }) {
+		return results, n.confirmRisk(t, force, "a server has failed its test", "The test has failed. Apply the change anyway?")
 	}
 	return results, nil
 }

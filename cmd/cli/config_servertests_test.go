@@ -20,7 +20,7 @@ func TestAPersonIsAskedAgainAfterAFailedTest(t *testing.T) {
 	}{
 		"declined":   {result: v1.TestFailed, answer: "\n"},
 		"confirmed":  {result: v1.TestFailed, answer: "y\n", goesOn: true},
-		"--yes":      {result: v1.TestFailed, yes: true, goesOn: true},
+		"--yes":      {result: v1.TestFailed, yes: true},
 		"--force":    {result: v1.TestFailed, force: true, goesOn: true},
 		"not tested": {result: v1.NotTested, goesOn: true},
 	} {

@@ -13,7 +13,7 @@ import (
 )
 
 func newDestinationRemoveCommand() *cobra.Command {
-	return changeCommand(&cobra.Command{
+	return forcibleSettingsCommand(&cobra.Command{
 		Use:   "remove DESTINATION",
 		Short: "remove a destination on all nodes",
 		Long: `Shows what would change, asks for confirmation, and removes the destination on all nodes, with its LAMs
@@ -23,10 +23,7 @@ alerts from then on, also the open ones. The last destination cannot be removed.
 	}, removeDestination)
 }
 
-func removeDestination(ctx context.Context, t terminal, n *nodeClient, typedName string) error {
-	if err := n.rejectWitness(ctx); err != nil {
-		return err
-	}
+func removeDestination(ctx context.Context, t terminal, n *nodeClient, typedName string, force bool) error {
 	current, err := n.Settings(ctx, 0)
 	if err != nil {
 		return err
@@ -58,6 +55,7 @@ func removeDestination(ctx context.Context, t terminal, n *nodeClient, typedName
 		current:     current,
 		name:        "without destination " + destination.Name,
 		text:        text,
+		force:       force,
 		generated:   true,
 		onlyRemoves: true,
 	}

@@ -46,7 +46,8 @@ Exit code: 1 if a failure prevents delivery, else 0.`,
 		"post a test alert's close to each destination that takes one, and a large one to a LAM; "+
 			"a webhook without CloseUrl may treat it as a new alert")
 	flags.BoolVar(&opt.ProbeEvent, "probe-lam", false, "the same as --probe-event")
-	flags.BoolVar(&opt.ForceLogOn, "force", false, "log on even while logons are paused; this may lock the account")
+	flags.BoolVar(&opt.ForceLogOn, "force", false,
+		"log on even while logons are paused, which may lock the account; send stored secrets to the new hosts of --config")
 	bundle := flags.String("bundle", "",
 		"`FILE` also write a support bundle (zip): this result, each node's status, the settings without "+
 			"secrets, the log, and the structure of SCOM's responses. It is sent nowhere")

@@ -17,6 +17,17 @@ func (n *nodeClient) confirm(t terminal, question string) error {
 	return n.confirmWith(t, question+" [y/N]", "y", "yes")
 }
 
+// confirmRisk is like confirm, but needs a person's answer or force: --yes is not enough.
+func (n *nodeClient) confirmRisk(t terminal, force bool, risk, question string) error {
+	switch {
+	case force:
+		return nil
+	case n.yes, n.json, !t.canPrompt():
+		return hintedError{err: errors.New("nothing was changed: " + risk), hint: "correct that, or repeat with --force"}
+	}
+	return n.confirm(t, question)
+}
+
 // confirmWith is like confirm, but accepts only the given answers.
 func (n *nodeClient) confirmWith(t terminal, question string, acceptedAnswers ...string) error {
 	if n.yes {

@@ -82,10 +82,12 @@ func secretSet(ctx context.Context, t terminal, n *nodeClient, key string, force
 	if !n.json {
 		printMoves(t.out, preview.Moves)
 	}
+	n.ForcesSettings = force
 	if len(preview.Warnings)+len(preview.Moves) > 0 { // the user may have pasted the wrong secret
 		if err := n.confirm(t, "Change it anyway?"); err != nil {
 			return err
 		}
+		n.ForcesSettings = force || !n.yes
 	}
 
 	result.Tests, err = n.testServers(ctx, t, text, force)

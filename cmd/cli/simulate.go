@@ -51,6 +51,7 @@ none of the old connector's alerts would be sent, and 1 if it has none to compar
 	flags.StringVar(&sim.query.Alert, "alert", "", "`ID` simulate only this alert, and print its event before and after")
 	flags.BoolVar(&sim.noise, "noise", false,
 		"instead show each destination's most frequent and short-lived alerts, with the settings that would remove them")
+	flags.BoolVar(&sim.force, "force", false, "do not ask before SCOM's password is sent to a new receiver")
 	flags.Func("days", fmt.Sprintf("`N` how many days --noise reads, 1 to %d (default %[1]d)", preview.NoiseDays),
 		func(text string) (err error) {
 			sim.days, err = strconv.Atoi(text)
@@ -108,6 +109,7 @@ type simulation struct {
 	text  []byte // the content of file
 	query v1.SimulateQuery
 	noise bool
+	force bool
 	days  int // days that --noise reads; 0 means the maximum
 
 	// Options for the comparison with Moogsoft's alerts.

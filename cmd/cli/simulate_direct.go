@@ -136,7 +136,7 @@ func (s *simulation) confirmLogon(t terminal, n *nodeClient, receivers []setting
 	if !sendsPassword {
 		return nil
 	}
-	return n.confirm(t, "Log on there for the simulation?")
+	return n.confirmRisk(t, s.force, "the simulation would send a password to a new host", "Log on there for the simulation?")
 }
 
 // loadSettings returns the settings in use, the settings to simulate, and a name for the latter.

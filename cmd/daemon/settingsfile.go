@@ -24,11 +24,12 @@ type settingsFile struct {
 	// versionAtStart is the version of the settings that the previous process last saw in use.
 	versionAtStart uint64
 
-	mu        sync.Mutex // guards the fields below
-	active    settings.Active
-	lastStamp fileStamp
-	state     settings.FileState
-	refusal   error // why the start did not apply the file; nil once the file has changed
+	mu              sync.Mutex // guards the fields below
+	active          settings.Active
+	lastStamp       fileStamp
+	state           settings.FileState
+	receiversAdvice string // set if the edit would send a stored secret to a new host
+	refusal         error  // why the start did not apply the file; nil once the file has changed
 }
 
 // fileStamp changes when the file is written or gets other permissions. It is zero without a file.
@@ -90,6 +91,7 @@ func (f *settingsFile) compare(view cluster.View) (settings.FileState, string) {
 	if f.path != "" {
 		if f.refreshStamp() || settingsChanged || f.state == settings.FileAbsent {
 			f.state, f.active.FileDigests = f.active.CompareFile(f.node)
+			f.receiversAdvice = f.active.NewReceiversAdvice(f.node, f.state)
 		}
 	}
 	if settingsChanged || before.FileDigests != f.active.FileDigests ||
@@ -97,6 +99,8 @@ func (f *settingsFile) compare(view cluster.View) (settings.FileState, string) {
 		retry.Wake(f.copyOutdated)
 	}
 	switch {
+	case f.receiversAdvice != "":
+		return f.state, f.receiversAdvice
 	case f.state != settings.FileEdited, f.refusal == nil:
 		return f.state, f.state.Advice(f.path)
 	case errors.Is(f.refusal, ErrAwaitsSCOM):

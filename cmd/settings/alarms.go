@@ -47,13 +47,23 @@ func (c *Checker) warnOfNoAlarms(s *Cluster) {
 	}
 }
 
-// lastPagerRemoved is the warning about a change that leaves no destination that pages.
-const lastPagerRemoved = "this change removes the last destination that is known to page, so alerts and outages may page nobody"
+// LastPagerRemoved is the warning about a change that leaves no destination that pages.
+const LastPagerRemoved = "this change removes the last destination that is known to page, so alerts and outages may page nobody"
 
 func (c *Cluster) hasPager() bool { return slices.ContainsFunc(c.AllDestinations(), Destination.Pages) }
 
-// losesLastPager reports whether before has a paging destination and c has none. It is false if c
+// LosesLastPager reports whether before has a paging destination and c has none. It is false if c
 // has no destination at all, because that case has its own message.
-func (c *Cluster) losesLastPager(before *Cluster) bool {
+func (c *Cluster) LosesLastPager(before *Cluster) bool {
 	return before.hasPager() && c.HasDestination() && !c.hasPager()
+}
+
+// Pagers returns the destinations of alerts that are known to page.
+func (c *Cluster) Pagers() []Destination { return lists.Filter(c.AlertPipelines(), Destination.Pages) }
+
+// KeepsPagerSelections reports whether each selection of before's pagers is also that of one of c's,
+// so that no alert can lose its pager.
+func (c *Cluster) KeepsPagerSelections(before *Cluster) bool {
+	kept := lists.Map(c.Pagers(), Destination.SelectionText)
+	return !slices.ContainsFunc(before.Pagers(), func(d Destination) bool { return !slices.Contains(kept, d.SelectionText()) })
 }

@@ -24,6 +24,9 @@ type Report struct {
 	Node    *Node
 	Cluster *Cluster
 
+	// NewReceivers are the stored secrets that Cluster would send to new hosts. Warnings has them too.
+	NewReceivers NewReceivers
+
 	Faults   Faults
 	Warnings Warnings
 	Notes    []string     // the checks that passed
@@ -162,8 +165,8 @@ func (c *Cluster) localFilesReport(name string) (report Report) {
 // does not. Diff reports the warnings about the text itself.
 func (c *Cluster) NewWarnings(before *Cluster) []string {
 	warnings := c.localFilesReport("").Warnings.without(before.localFilesReport("").Warnings)
-	if c.losesLastPager(before) {
-		warnings = append(warnings, lastPagerRemoved)
+	if c.LosesLastPager(before) {
+		warnings = append(warnings, LastPagerRemoved)
 	}
 	return warnings
 }

@@ -37,6 +37,14 @@ func (e *DestinationEntry) value(k publisher.Key) keyValue {
 	return keyValue{}
 }
 
+// address returns the value of one of addressKeys.
+func (e *DestinationEntry) address(key string) string {
+	if key == "Url" {
+		return e.Url
+	}
+	return e.value(publisher.Key{Name: key}).text
+}
+
 // typeKeys returns the keys that an entry of type t has besides commonKeys, and sets their defaults.
 func (e *DestinationEntry) typeKeys(t *publisher.Type) []key {
 	if t.Name == TypeLAM {

@@ -146,6 +146,25 @@ func (a *Active) NeedsRestart(n *Node) bool {
 	return err == nil && a.NodeDigest != "" && a.NodeDigest != Digest(text)
 }
 
+// NewReceiversAdvice returns what to do if the node's file, which is in the given state, has an edit
+// that would send a stored secret to a new host. Otherwise it returns "".
+func (a *Active) NewReceiversAdvice(n *Node, s FileState) string {
+	if !s.IsReloadable() {
+		return ""
+	}
+	text, _ := ReadFile(a.FilePath(n)) // an unreadable file has no receivers
+	if receivers := a.NewReceiversIn(text, n.Dir); len(receivers) > 0 {
+		return receivers.Advice(a.FilePath(n))
+	}
+	return ""
+}
+
+// Advice returns what to do about a file with these receivers.
+func (all NewReceivers) Advice(file string) string {
+	return fmt.Sprintf("a reload and a restart refuse it, because %s. Correct the address, or, if it is meant, "+
+		"run `scomconnector config apply --force %s`", all, file)
+}
+
 // Advice returns what to do about a file in this state, or "" if no action is needed.
 func (s FileState) Advice(file string) string {
 	discard := fmt.Sprintf("`scomconnector config show --out %s` discards the edit", file)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/cluster/state"
+	"scomconnector/poller/kit/lists"
 )
 
 // Version is one version of the settings.
@@ -45,6 +46,11 @@ func (h History) With(next *Cluster) History {
 		v.Number = h[0].Number + 1
 	}
 	return append(History{v}, h[:min(len(h), state.MaxConfigVersions-1)]...)
+}
+
+// Settings returns the parsed settings of each version.
+func (h History) Settings() []*Cluster {
+	return lists.Map(h, func(v Version) *Cluster { return v.Settings() })
 }
 
 // UpTo returns the history without the versions that are newer than the given version.

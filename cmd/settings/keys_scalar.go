@@ -149,7 +149,7 @@ func parsedKey[T ~string](name, accepted string, target *T, parse func(s string)
 		if !ok {
 			return
 		}
-		if strings.HasSuffix(s, redact.HiddenPath) {
+		if strings.Contains(s, redact.HiddenPath) {
 			r.warnInvalid(at, "", maskedPathMessage)
 		}
 		value, problem := parse(s)

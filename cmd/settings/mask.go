@@ -32,7 +32,7 @@ func maskAll(root *hujson.Value) {
 	maskValues(root, secretKeys(), "")
 	for _, entry := range arrayElements(objectMembers(root)["Destinations"]) {
 		members := objectMembers(entry)
-		for _, name := range []string{"Url", "CloseUrl"} {
+		for _, name := range addressKeys {
 			if hasKeyInPath(textOf(members["Type"]), textOf(members[name])) {
 				maskText(members[name], redact.URLPath)
 			}
@@ -40,6 +40,9 @@ func maskAll(root *hujson.Value) {
 	}
 	changeExtras(root, maskComment)
 }
+
+// addressKeys are the keys of a destination whose paths may hold a key.
+var addressKeys = []string{"Url", "CloseUrl"}
 
 // hasKeyInPath reports whether the path or query of a destination's address may hold its key. That
 // is so only for the types that have UrlSecret, and for an entry whose Type is mistyped.

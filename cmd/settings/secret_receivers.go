@@ -26,11 +26,30 @@ func (n NewReceiver) String() string {
 		n.PreviousKey, as, human.List(n.Receivers, "and"))
 }
 
+// NewReceivers lists the secrets that one change would send to other hosts or proxies.
+type NewReceivers []NewReceiver
+
+// String joins the warnings.
+func (all NewReceivers) String() string {
+	return strings.Join(lists.Map(all, NewReceiver.String), "; ")
+}
+
+// NewReceiversIn returns the stored secrets that a settings text, which may be masked, would send to
+// new receivers. dir is the folder of node.json.
+func (a *Active) NewReceiversIn(text []byte, dir string) NewReceivers {
+	stored := a.SingleVersionHistory() // unlike those of History, its secrets are never masked
+	if a.History != nil {
+		stored = append(stored, a.History()...)
+	}
+	next, _ := ParseCluster("", Unmasked(text, a.Text), Options{Dir: dir})
+	return next.NewReceivers(HistoryOf(stored, dir).Settings()...)
+}
+
 // NewReceivers returns the secrets that c would send to new receivers. versions are the earlier
 // settings, beginning with the settings in use. Each secret is compared with the newest version
 // that has it, so a secret that was removed in between counts too. It detects neither a secret
 // inside a longer value, nor an edit of the file that a file: value names.
-func (c *Cluster) NewReceivers(versions ...*Cluster) (all []NewReceiver) {
+func (c *Cluster) NewReceivers(versions ...*Cluster) (all NewReceivers) {
 	unmatched := c.secretUses()
 	for _, version := range versions {
 		if len(unmatched) == 0 {
@@ -91,6 +110,18 @@ func (c *Cluster) secretUses() (all []secretUse) {
 			use.receivers = c.ownerOf(r.Key).receivers(proxyName)
 		}
 		all = append(all, use)
+	}
+
+	for i, e := range c.Destinations {
+		for _, key := range addressKeys {
+			if address := e.address(key); hasKeyInPath(e.Type, address) {
+				all = append(all, secretUse{
+					key:       fmt.Sprintf("Destinations[%d].%s", i, key),
+					identity:  "plain:" + secretPart(address),
+					receivers: e.ownerOf(key).receivers(proxyName),
+				})
+			}
+		}
 	}
 	return all
 }

@@ -85,6 +85,24 @@ func TestWhichChangesHaveNewReceivers(t *testing.T) {
 	}
 }
 
+func TestAKeyInAPathIsAStoredSecret(t *testing.T) {
+	before := siteWith(t, "", "plain:p", "hook/in", "hook/in/KEY1")
+	after := siteWith(t, "", "plain:p", "hook/in", "new/in/KEY1", "hook-key", "new-key")
+	if got, want := describeReceivers(after.NewReceivers(before)), "Destinations[0].Url[https://new]"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestANodeThatLostItsStateSendsNoSecretToANewHostOfItsFile(t *testing.T) {
+	last := Active{Version: 3, Text: siteWith(t, "", "plain:p").Text}
+	for password, wantsFile := range map[string]bool{"plain:p": false, "plain:new": true} {
+		file := siteWith(t, "", password, "scom1", "scom2").Text
+		if text, _ := last.Seed(&Node{}, file, true); (string(text) == string(file)) != wantsFile {
+			t.Errorf("with %s: got %s", password, text)
+		}
+	}
+}
+
 func TestASecretIsRecognisedInAnyFormAndFromEarlierVersions(t *testing.T) {
 	dir := t.TempDir()
 	key := rotated(t, dir)
@@ -94,8 +112,8 @@ func TestASecretIsRecognisedInAnyFormAndFromEarlierVersions(t *testing.T) {
 	for _, stored := range forms {
 		for _, copied := range forms {
 			next := siteWith(t, dir, "plain:other", "plain:hook-key", copied)
-			got := fmt.Sprint(next.NewReceivers(siteWith(t, dir, "plain:other"), siteWith(t, dir, stored)))
-			if got != "[this change sends the secret of ScomServers[0].Password to a new receiver, as Destinations[0].Headers.X-Key: https://hook]" {
+			got := next.NewReceivers(siteWith(t, dir, "plain:other"), siteWith(t, dir, stored)).String()
+			if got != "this change sends the secret of ScomServers[0].Password to a new receiver, as Destinations[0].Headers.X-Key: https://hook" {
 				t.Errorf("%.10s as %.10s: got %s", stored, copied, got)
 			}
 		}

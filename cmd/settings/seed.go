@@ -28,13 +28,13 @@ func SeedAuthor(n *Node) string {
 
 // Seed returns the text and the author of a cluster's first settings. If the node has had settings
 // in use, their cluster's state has been lost, which counts as a restore. Those settings are then
-// preferred to an unedited file, because they are newer. hasRun is set if the node has run before,
-// even if it has lost those settings too.
+// preferred to an unedited file, because they are newer, and to a file that would send their secrets
+// to a new host. hasRun is set if the node has run before, even if it has lost those settings too.
 func (a *Active) Seed(n *Node, file []byte, hasRun bool) (text []byte, author string) {
 	switch {
 	case a.Version == 0 && !hasRun:
 		return file, SeedAuthor(n)
-	case a.FileDigests.File == Digest(file):
+	case a.FileDigests.File == Digest(file), len(a.NewReceiversIn(file, n.Dir)) > 0:
 		return a.Text, backupAuthorPrefix + n.NodeID
 	}
 	return file, backupAuthorPrefix + n.NodeID

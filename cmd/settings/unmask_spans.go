@@ -17,7 +17,7 @@ const maskedAccount = redact.HiddenAccount
 const maskedAccountMessage = "contains " + maskedAccount +
 	", which is only shown in place of a user name or password: write the real text before the @"
 
-const maskedPathMessage = "ends in " + redact.HiddenPath + ", which is only shown in place of the path: write the whole address"
+const maskedPathMessage = "contains " + redact.HiddenPath + ", which is only shown in place of the path: write the whole address"
 
 // IsAboutMask reports whether the fault is about a masked account or path in a value. Such a fault
 // is expected in a text that a node has masked.

@@ -48,7 +48,7 @@ func TestCheckTestsFilesAsTheServicesAccount(t *testing.T) {
 
 	newSecret := start + "(umask 077 && cd /etc/scomconnector && rm -f key && echo secret > key)\n" +
 		"sed 's|file:scom-password|file:key|' " + file + " > new.json\n"
-	apply := "scomconnector config apply new.json --yes" + node
+	apply := "scomconnector config apply new.json --yes --force" + node
 	byCheck := cure("check", d.do(newSecret+"! "+check+" --config new.json"))
 	if byApply := cure("config apply", d.do(newSecret+"! "+apply)); byApply != byCheck {
 		t.Errorf("check says %s, and config apply %s", byCheck, byApply)

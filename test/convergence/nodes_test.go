@@ -51,6 +51,7 @@ func (s *site) addNodes(count int) {
 		// Loopback addresses, since nodes on several machines need certificates.
 		n := &node{id: strings.ToLower(role), host: fmt.Sprintf("127.0.0.%d", i+1), data: s.emptyData(), backup: s.emptyData()}
 		n.api = client.New("http://"+n.host+":8085", "")
+		n.api.ForcesSettings = true
 		n.api.HTTP = &http.Client{Timeout: time.Minute, Transport: &http.Transport{DialContext: s.net.Dialer("127.0.0.9"), DisableKeepAlives: true}}
 		s.nodes = append(s.nodes, n)
 		members = append(members, fmt.Sprintf(`{"NodeID": %q, "Role": %q, "ClusterAddress": "%s:8086", "Url": "http://%[3]s:8085"}`, n.id, role, n.host))

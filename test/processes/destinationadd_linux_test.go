@@ -99,7 +99,7 @@ func TestDestinationAddGuidesAPersonAtATerminal_Slow(t *testing.T) {
 	defer missing.Close()
 	add("teams --name missing", `has failed.*Nothing was changed`, askWorkflow, missing.URL+publishertest.TeamsPath+publishertest.TeamsQuery,
 		apply, "y", "change anyway", "y", "Post a test", "y", "destination anyway", "")
-	add("moogsoft --yes --address "+missing.URL+"/events/scom", `is in use.*moobot`)
+	add("moogsoft --yes --force --address "+missing.URL+"/events/scom", `is in use.*moobot`)
 	if got := teams.Messages(); len(got) != 1 || !strings.Contains(fmt.Sprint(got), "Test: scomconnector on") {
 		t.Errorf("the channel has %+v, want one card that is titled as a test", got)
 	}

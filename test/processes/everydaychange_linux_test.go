@@ -44,14 +44,14 @@ func TestNoChangeStopsDeliveryWithoutARefusalOrAWarning_Slow(t *testing.T) {
 	p.Group.SetPassword(user, "the next password")
 	run(setPassword, "the next password", 0, `passed.*Version 2`)
 	for range 3 {
-		run(setPassword, wrong, 1, `nothing was changed.*rejected.*--force`)
+		run(setPassword, "not "+wrong, 1, `nothing was changed.*rejected.*--force`)
 	}
 	if n := p.Group.BadLogons(user); n != 1 {
 		t.Errorf("%d failed logons, want 1", n)
 	}
 	p.Console.DropSessions()
 	p.AwaitDeliveriesBy(leader)
-	run(setPassword+" --force", wrong, 0, `warning: .*rejected.*Version 3`)
+	run(setPassword+" --force", "not "+wrong, 0, `warning: .*rejected.*Version 3`)
 	run("config rollback --yes", "", 1, `nothing was changed.*hint: .*--old-secrets`)
 	run("config rollback --yes --old-secrets", "", 0, `Version 4`)
 	run("config rollback 2 --yes", "", 1, `is the same as the settings in use`)
@@ -88,7 +88,7 @@ func TestNoChangeStopsDeliveryWithoutARefusalOrAWarning_Slow(t *testing.T) {
 	run("destination list --json", "", 0, `"name": "pagerduty"`)
 	run("config show", "", 0, `our comment.*"RoutingKey": "sealed:`)
 
-	run("config edit --yes", `s|//[0-9.:]*/events/scom|//`+freeport.Reserve(t)+`/events/scom|`, 0, `warning: LAM .*failed.*Version 6`)
+	run("config edit --yes --force", `s|//[0-9.:]*/events/scom|//`+freeport.Reserve(t)+`/events/scom|`, 0, `warning: LAM .*failed.*Version 6`)
 	rig.Await(t, "the LAM is down", time.Minute, func() bool { s, err := leader.Status(); return err == nil && len(s.NextTries) > 0 })
 	run("try PagerDuty", "", 0, `No delivery to pagerduty is failing`)
 	run("config rollback --yes", "", 0, `Version 7.*cursors rewind alerts/default --to 20`)

@@ -3,11 +3,14 @@ package processes
 import (
 	"bytes"
 	"errors"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -161,6 +164,34 @@ func TestAnEditedFileIsAppliedByARestartOrAReload(t *testing.T) {
 	d.awaitReport("it resembles an earlier version")
 	d.types("config reload", 0, "against version 3", "Version 4 is in use")
 	d.awaitReport("")
+}
+
+func TestARestartSendsNoPasswordToAMistypedConsole_Slow(t *testing.T) {
+	rig.ParallelLong(t)
+	var requests atomic.Int32
+	stranger := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		requests.Add(1)
+		http.NotFound(w, r)
+	}))
+	t.Cleanup(stranger.Close)
+	p := rig.NewTestbed(t, rig.TestbedOptions{})
+	p.StartWithFlow()
+	d := deskAt(t, p.Procs[0])
+	console := regexp.MustCompile(`http://[^/]*/OperationsManager`).FindString(string(p.ReadFile(d.file)))
+	p.EditFile(d.file, console, stranger.URL+"/OperationsManager")
+
+	d.restart()
+	rig.Await(t, "the start refuses the file", time.Minute, func() bool {
+		return bytes.Contains(p.ReadFile(filepath.Join(d.Dir, "log")), []byte("reload failed"))
+	})
+	d.hangUp("reload failed")
+	d.awaitReport("to a new receiver: " + stranger.URL)
+	p.Group.Raise(rig.NewAlert("after the restart"))
+	p.AwaitAllDelivered(time.Minute)
+	if n := requests.Load(); n > 0 {
+		t.Fatalf("the mistyped console got %d requests", n)
+	}
+	d.types("config apply --yes --force "+d.file, 0, "Version 2 is in use")
 }
 
 func TestAStartKeepsADestinationThatTheFileLacks_Slow(t *testing.T) {

@@ -73,11 +73,14 @@ func (s *securedSite) copyThePasswordToAWebhook() {
 	warning := "sends the secret of ScomServers[0].Password to a new receiver, as Destinations[0].Headers.X-Key: " + hook.URL
 	s.on("primary", 0, "", "config diff hook.json", warning)
 	s.on("primary", 1, "", "config apply hook.json", warning, "not confirmed")
-	audited := func() int { return strings.Count(string(s.ReadFile(s.Path("primary", "log"))), warning) }
+	s.on("primary", 1, "", "config apply hook.json --yes", warning, "add --force")
+	audited := func() int {
+		return strings.Count(string(s.ReadFile(s.Path("primary", "log"))), `warning="this change `+warning)
+	}
 	if requests.Load() > 0 || audited() > 0 {
 		s.T.Fatalf("%d requests and %d audit lines before the confirmation", requests.Load(), audited())
 	}
-	s.on("primary", 0, "", "config apply hook.json --yes", warning)
+	s.on("primary", 0, "", "config apply hook.json --yes --force", warning)
 	s.on("primary", 0, "", "config rollback --yes")
 	s.on("primary", 0, "", "config rollback --yes", warning)
 	if n := audited(); n != 3 {
@@ -115,7 +118,7 @@ func (s *securedSite) loseTheKeys() {
 	// A simulation without a running node logs on by itself.
 	s.WriteFile(s.Path("moved.json"), strings.ReplaceAll(s.on("primary", 0, "", "config show"), s.scom, "127.0.0.1:1"))
 	s.must(s.Procs[0].Stop())
-	s.on("primary", 1, "", "simulate moved.json", "to a new receiver: https://127.0.0.1:1", "not confirmed")
+	s.on("primary", 1, "", "simulate moved.json --yes", "to a new receiver: https://127.0.0.1:1", "--force")
 	s.WriteFile(s.Path("moved.json"), regexp.MustCompile(`sealed:[\w-]+`).ReplaceAllString(string(s.ReadFile(s.Path("moved.json"))), "file:operator-token"))
 	s.on("primary", 1, "", "simulate moved.json --yes", "the node's own Auth.OperatorTokenFile")
 	s.must(os.RemoveAll(s.Path("primary", "data"))) // as before the first start

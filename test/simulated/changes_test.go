@@ -108,7 +108,7 @@ func (c *changeSite) text(next changedSettings) []byte {
 func (c *changeSite) apply(next changedSettings, meanwhile ...func()) map[string]v1.SimulatedEffect {
 	c.t.Helper()
 	c.versions = append(c.versions, next)
-	via, text, want := c.operator("primary"), c.text(next), c.opened()
+	via, text, want := c.forcingOperator("primary"), c.text(next), c.opened()
 	preview, err := via.Simulate(c.t.Context(), text, v1.SimulateQuery{})
 	if err == nil {
 		_, err = via.ApplySettings(c.t.Context(), text, c.settingsOf("primary").Version, next.from)

@@ -114,7 +114,7 @@ func TestAPagerThatAScriptAddsGetsTheProposedFilter(t *testing.T) {
 		w.keygen("primary")
 		w.startNodes()
 		proposed := w.addPagerDuty("127.0.4.1", "--name proposed")
-		unfiltered := w.addPagerDuty("127.0.4.2", "--name unfiltered --filter=")
+		unfiltered := w.addPagerDuty("127.0.4.2", "--name unfiltered --filter= --force") // it has the same key
 		for _, needless := range []scomtest.Alert{
 			{Name: "Backup has begun", Severity: scomtest.Information},
 			{Name: "Server is being patched", Severity: scomtest.Error, InMaintenance: true},

@@ -121,7 +121,8 @@ func TestAWebhooksAnswersAreShownAndItsPathIsNot(t *testing.T) {
 		}
 		w.runs("status", 0, "tickets", noKey)
 
-		edited := w.writeFile("edited.json", w.runs("config show", 0, key, closeKey), key, newKey)
+		edited := w.writeFile("edited.json", w.runs("config show", 0, noKey),
+			`"Url": "http://127.0.4.1/(hidden)"`, `"Url": "http://127.0.4.1/hooks/`+newKey+`"`)
 		w.runs("config diff "+edited, 0, "Destinations[0].Url", noKey)
 		w.runs("config apply --yes "+edited, 0, "Destinations[0].Url", noKey)
 		for _, path := range []string{"/", "/destinations", "/settings", "/settings?version=1", "/history", "/alerts?q=srv"} {

@@ -24,6 +24,13 @@ func (w *world) operator(id string) *client.Client {
 	return c
 }
 
+// forcingOperator is like operator, for changes that a node accepts only with force.
+func (w *world) forcingOperator(id string) *client.Client {
+	c := w.operator(id)
+	c.ForcesSettings = true
+	return c
+}
+
 // settingsOf reads the settings in use as the operator of a node does.
 func (w *world) settingsOf(id string) v1.Settings {
 	w.t.Helper()
@@ -43,7 +50,7 @@ func (w *world) change(id string, edit ...string) uint64 {
 	if text == s.Text {
 		w.t.Fatalf("the edit %q changes nothing in %s", edit, s.Text)
 	}
-	applied, err := w.operator(id).ApplySettings(context.Background(), []byte(text), s.Version, 0)
+	applied, err := w.forcingOperator(id).ApplySettings(context.Background(), []byte(text), s.Version, 0)
 	if err != nil {
 		w.t.Fatalf("apply by %s: %v", id, err)
 	}

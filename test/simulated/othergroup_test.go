@@ -306,7 +306,7 @@ func TestManagementGroupKeepsTheSignaturesWhenSCOMHasANewName(t *testing.T) {
 
 		move := []string{"scom1", "scom9", `"Password": "plain:(hidden)"`, fmt.Sprintf(`"Password": %q`, w.password)}
 		text := strings.NewReplacer(move...).Replace(w.settingsOf("primary").Text)
-		tests, err := w.operator("primary").TestSettings(w.t.Context(), []byte(text))
+		tests, err := w.forcingOperator("primary").TestSettings(w.t.Context(), []byte(text))
 		if err != nil || len(tests) != 1 || tests[0].Result != v1.TestFailed || !strings.Contains(tests[0].Text, "CONTOSO-MG") {
 			w.t.Errorf("the test of a console that the leader refuses: got %+v, %v", tests, err)
 		}

@@ -74,8 +74,7 @@ func (s Settings) Preview(ctx context.Context, change api.SettingsChange) (v1.Se
 		warnings = append(warnings, "this change will be refused: "+f.WithoutLocation())
 	}
 
-	kept := lists.Map(s.CurrentSettings.History(), func(v settings.Version) *settings.Cluster { return v.Settings() })
-	for _, r := range next.NewReceivers(kept...) {
+	for _, r := range next.NewReceivers(s.CurrentSettings.History().Settings()...) {
 		warnings = append(warnings, r.String())
 	}
 
@@ -140,6 +139,9 @@ func (Settings) Values(text string) []page.Setting {
 	return lists.Map(settings.DisplayValues([]byte(text)), func(v settings.DisplayValue) page.Setting { return page.Setting(v) })
 }
 
+// commitTimeout is how long a change that has passed its checks waits for a leader.
+const commitTimeout = 10 * time.Second
+
 // Apply implements api.Settings.
 func (s Settings) Apply(ctx context.Context, change api.SettingsChange) (api.ApplyResult, error) {
 	s.awaitVersion(ctx, change.ExpectedVersion)
@@ -154,8 +156,9 @@ func (s Settings) Apply(ctx context.Context, change api.SettingsChange) (api.App
 	if current.Version != change.ExpectedVersion {
 		return api.ApplyResult{}, staleVersionError(current.Version, change.ExpectedVersion)
 	}
+	inUse, next := s.parse(current.Text), s.parse(text)
 	// A rollback is exempt, because its PreviousName refers to an old rename.
-	if blocked := s.parse(current.Text).BlockedRenames(s.parse(text)); len(blocked) > 0 && change.SecretsVersion == 0 {
+	if blocked := inUse.BlockedRenames(next); len(blocked) > 0 && change.SecretsVersion == 0 {
 		return api.ApplyResult{}, fmt.Errorf("%w:\n%s", api.ErrInvalid, strings.Join(blocked, "\n"))
 	}
 
@@ -163,6 +166,17 @@ func (s Settings) Apply(ctx context.Context, change api.SettingsChange) (api.App
 	if err != nil {
 		return api.ApplyResult{}, err
 	}
+	if !change.Force {
+		if err := s.checkReceivers(next, change.SecretsVersion); err != nil {
+			return api.ApplyResult{}, err
+		}
+		if err := s.checkPagers(ctx, inUse, next); err != nil {
+			return api.ApplyResult{}, err
+		}
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
 	preview, err := s.Preview(ctx, change)
 	if err != nil {
 		return api.ApplyResult{}, err

@@ -36,17 +36,17 @@ type simulateResponse struct {
 }
 
 // Simulate implements api.Actions. The leader evaluates the settings against SCOM's alerts.
-func (a *Actions) Simulate(ctx context.Context, text []byte, query v1.SimulateQuery) (v1.Simulation, error) {
-	for _, c := range a.State.ConfigHistory() { // the text of a rollback needs the secrets of an earlier version
-		text = settings.Unmasked(text, c.Text)
+func (c Cluster) Simulate(ctx context.Context, text []byte, query v1.SimulateQuery) (v1.Simulation, error) {
+	for _, version := range c.State.ConfigHistory() { // the text of a rollback needs the secrets of an earlier version
+		text = settings.Unmasked(text, version.Text)
 	}
 	req := dryRunRequest{
 		jobRequest: jobRequest{ID: newID(), Key: query.Alert, List: query.List},
 		Settings:   text,
-		Local:      a.View().Leader == a.Node.NodeID,
+		Local:      c.View().Leader == c.Node.NodeID,
 	}
 	for {
-		resp, err := simulateCall.RequestFromLeader(ctx, a.Peers, req)
+		resp, err := simulateCall.RequestFromLeader(ctx, c.Peers, req)
 		switch {
 		case err != nil:
 			return v1.Simulation{}, fmt.Errorf("%w: %w", api.ErrSimulationNotRun, err)
@@ -56,7 +56,7 @@ func (a *Actions) Simulate(ctx context.Context, text []byte, query v1.SimulateQu
 				Cause: resp.Cause,
 			}
 		case resp.Result != nil:
-			resp.Result.Moves = a.moves(ctx, text)
+			resp.Result.Moves = c.moves(ctx, text)
 			return *resp.Result, nil
 		}
 		if !retry.Sleep(ctx, jobPollInterval) {

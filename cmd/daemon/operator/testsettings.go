@@ -28,11 +28,15 @@ type testResponse struct {
 
 // TestSettings implements api.Actions. It does not retry with another leader, which would log on
 // again.
-func (a *Actions) TestSettings(ctx context.Context, text []byte) ([]v1.ServerTest, error) {
+func (a *Actions) TestSettings(ctx context.Context, text []byte, force bool) ([]v1.ServerTest, error) {
 	// Settings that Apply would reject must not cost a logon. This check logs nothing, because
 	// Apply logs the unreachable members.
 	checker := Settings{Cluster: a.Cluster, Log: hclog.NewNullLogger()}
-	if _, err := checker.checkOnAllMembers(ctx, settings.Unmasked(text, a.State.Config().Text)); err != nil {
+	unmasked := settings.Unmasked(text, a.State.Config().Text)
+	if _, err := checker.checkOnAllMembers(ctx, unmasked); err != nil {
+		return nil, err
+	}
+	if err := a.checkReceivers(a.parse(unmasked), 0); err != nil && !force {
 		return nil, err
 	}
 

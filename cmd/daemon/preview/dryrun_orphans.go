@@ -1,14 +1,11 @@
 package preview
 
 import (
-	"slices"
-
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/delivery"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
-	"scomconnector/poller/kit/lists"
 	"scomconnector/publisher/normalise"
 )
 
@@ -34,15 +31,12 @@ type pagerSelection struct {
 // newOrphanCounter returns a counter, which has nothing to evaluate if no pager's selection goes away.
 func (r *DryRun) newOrphanCounter() (c *orphanCounter, err error) {
 	c = new(orphanCounter)
-	inUse := lists.Filter(r.inUse.AlertPipelines(), settings.Destination.Pages)
-	tried := lists.Filter(r.tried.AlertPipelines(), settings.Destination.Pages)
-	kept := lists.Map(tried, settings.Destination.SelectionText)
-	if !slices.ContainsFunc(inUse, func(d settings.Destination) bool { return !slices.Contains(kept, d.SelectionText()) }) {
+	if r.tried.KeepsPagerSelections(r.inUse) {
 		return c, nil
 	}
 
-	compile := func(cfg *settings.Cluster, managementGroup string, pagers []settings.Destination) (all []pagerSelection, err error) {
-		for _, d := range pagers {
+	compile := func(cfg *settings.Cluster, managementGroup string) (all []pagerSelection, err error) {
+		for _, d := range cfg.Pagers() {
 			d.Mapping = nil // the Mapping only formats events, so skip the SCOM queries that its fields need
 			n, err := normalise.Compile(delivery.EventConfig(r.node, cfg, managementGroup, d, normalise.MaxEventBytes))
 			if err != nil {
@@ -54,11 +48,11 @@ func (r *DryRun) newOrphanCounter() (c *orphanCounter, err error) {
 		}
 		return all, nil
 	}
-	c.inUse, err = compile(r.inUse, r.groupInUse, inUse)
+	c.inUse, err = compile(r.inUse, r.groupInUse)
 	if err != nil {
 		return nil, err
 	}
-	c.tried, err = compile(r.tried, r.triedGroup, tried)
+	c.tried, err = compile(r.tried, r.triedGroup)
 	return c, err
 }
 

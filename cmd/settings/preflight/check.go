@@ -95,6 +95,12 @@ func check(r *settings.Report, nodePath, clusterPath string,
 	if len(faults) == 0 {
 		cfg.Dial = dial
 		r.Cluster = cfg
+		if !errors.Is(inUseErr, ErrNoneInUse) {
+			r.NewReceivers = active.NewReceiversIn(tested.text, node.Dir)
+		}
+		if len(r.NewReceivers) > 0 && tested.name != active.FilePath(node) { // chooseSubject has warned of that file
+			r.Warnings = append(r.Warnings, settings.Fault{File: tested.name, Message: r.NewReceivers.Advice(tested.name)})
+		}
 		c := checker{r.CheckCluster(node, cfg, tested.name)}
 		files := cfg.Files()
 		if tested.name == active.FilePath(node) {

@@ -1,6 +1,7 @@
 package preflight
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -44,10 +45,8 @@ func chooseSubject(r *settings.Report, n *settings.Node, namedPath string, activ
 			Message: "it was edited, and a reload would refuse it: " + fileState.Advice(nodeFilePath),
 		})
 	case fileState.HasUnappliedEdit():
-		r.Warnings = append(r.Warnings, settings.Fault{
-			File:    nodeFilePath,
-			Message: "it was edited and is not in use: " + fileState.Advice(nodeFilePath),
-		})
+		advice := cmp.Or(active.NewReceiversAdvice(n, fileState), fileState.Advice(nodeFilePath))
+		r.Warnings = append(r.Warnings, settings.Fault{File: nodeFilePath, Message: "it was edited and is not in use: " + advice})
 	}
 	if namedPath == "" && fileState.IsReloadable() && !r.Lenient {
 		namedPath = nodeFilePath

@@ -32,7 +32,8 @@ type Options struct {
 	// Moogsoft, together with ProbeEvent, makes doctor post one event to each of that Moogsoft's
 	// LAMs and read it back, instead of the two usual test events. It may be nil.
 	Moogsoft *ReadBackOptions
-	// ForceLogOn logs on even while the cluster has paused log-ons to avoid locking the account.
+	// ForceLogOn logs on even while the cluster has paused log-ons to avoid locking the account, and
+	// at the new hosts of ClusterFile.
 	ForceLogOn bool
 	// NoLogOn skips the logons to SCOM and the destinations, and the checks that need them. It is
 	// for secrets that may be outdated.
@@ -217,6 +218,13 @@ func (run *checkRun) loadSettings() settings.Report {
 	}
 
 	checked := preflight.CheckFiles(run.opt.NodeFile, run.opt.ClusterFile, explicitClient, run.opt.Dial)
+	if len(checked.NewReceivers) > 0 && !run.opt.ForceLogOn {
+		checked.Cluster = nil
+		checked.Faults = append(checked.Faults, settings.Fault{
+			File:    run.opt.ClusterFile,
+			Message: "no server was tested, because a stored secret would go to a new host; doctor --force sends it there",
+		})
+	}
 	run.node = checked.Node
 	run.cluster = checked.Cluster
 	switch {
