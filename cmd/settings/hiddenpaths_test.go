@@ -31,8 +31,9 @@ func TestAShortenedTextHidesThePathsOfDestinationsAndKeepsThem(t *testing.T) {
 	if a.Url != "https://hook/KEY1" || !strings.Contains(closeURL, "KEY2") || len(edited.InvalidValues()) > 0 {
 		t.Errorf("after another edit: got %s and %s, %v", a.Url, closeURL, edited.InvalidValues())
 	}
-	if longer := apply(`hook/(hidden)"`, `hook/(hidden)/new"`); !slices.ContainsFunc(longer.InvalidValues(), Fault.IsAboutMask) {
-		t.Errorf("an address that continues the mask is accepted: %s", longer.Destinations[0].Url)
+	longer := apply(`"CloseUrl": "https://hook/(hidden)`, `"CloseUrl": "https://hook/(hidden)/{id}`)
+	if !slices.ContainsFunc(longer.InvalidValues(), Fault.IsAboutMask) {
+		t.Error("an address that continues the mask is accepted")
 	}
 	moved := apply("hooks.slack.com", "elsewhere")
 	if strings.Contains(moved.Destinations[1].Url, "KEY") || !slices.ContainsFunc(moved.InvalidValues(), Fault.IsAboutMask) {
