@@ -42,7 +42,7 @@ func (a *Actions) TestSettings(ctx context.Context, text []byte, force bool) ([]
 
 	awaitBriefly(ctx, func() bool { return a.View().Leader != "" })
 	leader := a.View().Leader
-	req := dryRunRequest{jobRequest: jobRequest{ID: newID()}, Settings: text}
+	req := dryRunRequest{jobRequest: jobRequest{ID: newID()}, Settings: unmasked}
 	if leader == "" {
 		return nil, fmt.Errorf("%w: no leader is known", api.ErrTestNotRun)
 	}
