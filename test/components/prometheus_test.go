@@ -86,6 +86,34 @@ func expressions(t *testing.T) map[string][]string {
 	return all
 }
 
+// Grafana paints a tile without data in its first threshold's colour, unless null has a mapping.
+func TestEveryTileIsRedWithoutData(t *testing.T) {
+	type mapping struct {
+		Type    string
+		Options struct {
+			Match  string
+			Result struct{ Color string }
+		}
+	}
+	var dashboard struct {
+		Panels []struct {
+			Title, Type string
+			FieldConfig struct{ Defaults struct{ Mappings []mapping } }
+		}
+	}
+	text, err := os.ReadFile(dashboardFile)
+	must(t, err)
+	must(t, json.Unmarshal(text, &dashboard))
+	mapsNullToRed := func(m mapping) bool {
+		return m.Type == "special" && m.Options.Match == "null" && m.Options.Result.Color == "red"
+	}
+	for _, p := range dashboard.Panels {
+		if p.Type == "stat" && !slices.ContainsFunc(p.FieldConfig.Defaults.Mappings, mapsNullToRed) {
+			t.Errorf("the tile %q is not red when no node answers", p.Title)
+		}
+	}
+}
+
 var ourSeries = regexp.MustCompile(`\bscomconnector_[a-z_]+`)
 
 // What rules and panels ask for are series that a node promises, and every promised series is on the dashboard.
@@ -251,6 +279,10 @@ func TestPrometheusSeesWhatHappens_Slow(t *testing.T) {
 	rig.Await(t, "n1 leads", 30*time.Second, p.Procs[0].IsLeader)
 	q := scraped(p)
 	rig.Await(t, "three targets are up", 60*time.Second, func() bool { up, _ := q.query(`up == 1`); return len(up) == 3 })
+	rig.Await(t, "the lag is 0 while nothing is sent, because a tile without a number is red", 30*time.Second, func() bool {
+		lag, _ := q.query(expressions(t)["Lag, 95 %"][0])
+		return len(lag) == 1 && lag[0].Value[1] == "0"
+	})
 	rig.RaiseTypical(p.Group, 20)
 	p.AwaitAllDelivered(60 * time.Second)
 	for _, list := range []map[string]rig.Labels{rig.InitialSeries, rig.ConfiguredSeries} {
