@@ -31,13 +31,15 @@ const (
 )
 
 // certWatcher tracks when the certificates in Tls and ClusterTls expire, including those of the
-// CAs. On the leader it also collects each member's earliest expiry, and the servers' certificates.
+// CAs, and the client certificates. On the leader it also collects each member's earliest expiry, and the servers' certificates.
 // It is safe for concurrent use.
 type certWatcher struct {
 	node     *settings.Node
+	settings *settings.Current
 	cluster  rpc.Cluster
 	peers    *rpc.Peers
 	snapshot func() health.Snapshot
+	etcd     etcdCertificates
 
 	mu         sync.Mutex                    // guards the fields below
 	readAt     time.Time                     // when the files were last read
@@ -50,9 +52,17 @@ type certWatcher struct {
 // certificatesCall queries the certificate of a member that expires first.
 const certificatesCall rpc.Call[rpc.None, health.Certificate] = "certificates"
 
-func newCertWatcher(node *settings.Node, cluster rpc.Cluster, peers *rpc.Peers, snapshot func() health.Snapshot) *certWatcher {
-	c := &certWatcher{node: node, cluster: cluster, peers: peers, snapshot: snapshot, byMember: map[string]health.Certificate{}}
-	certificatesCall.Serve(peers, func(context.Context, rpc.None) (health.Certificate, error) {
+func newCertWatcher(n *node) *certWatcher {
+	c := &certWatcher{
+		node:     n.opts.Node,
+		settings: n.settings,
+		cluster:  n.coord,
+		peers:    n.peers,
+		snapshot: n.snapshot,
+		etcd:     newEtcdCertificates(n.opts.Node),
+		byMember: map[string]health.Certificate{},
+	}
+	certificatesCall.Serve(n.peers, func(context.Context, rpc.None) (health.Certificate, error) {
 		return c.firstToExpire(), nil
 	})
 	return c
@@ -76,6 +86,10 @@ func (c *certWatcher) local() (certs []health.Certificate, readErrors []string) 
 		c.readFile("Tls.CaFile", c.node.Tls.CaFile, "", previous)
 		c.readFile("ClusterTls.CertFile", c.node.ClusterTls.CertFile, c.node.ClusterTls.KeyFile, previous)
 		c.readFile("ClusterTls.CaFile", c.node.ClusterTls.CaFile, "", previous)
+		cfg, _ := c.settings.Get() // nil without usable settings, which the status reports
+		for _, e := range c.node.ExpiringClientCertificates(cfg) {
+			c.localCerts = append(c.localCerts, health.Certificate{Source: e.Key + " " + e.Path, ExpiresAt: e.At, AlarmExpiresAt: e.At})
+		}
 		slices.SortStableFunc(c.localCerts, func(a, b health.Certificate) int { return a.ExpiresAt.Compare(b.ExpiresAt) })
 	}
 	return c.localCerts, c.readErrors
@@ -141,6 +155,7 @@ func (c *certWatcher) run(ctx context.Context) {
 			continue
 		}
 
+		c.etcd.refresh(ctx)
 		snapshot := c.snapshot()
 		c.setServerCerts(snapshot.ServerCertificates())
 		for _, m := range view.Members {

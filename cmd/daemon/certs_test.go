@@ -1,8 +1,10 @@
 package daemon
 
 import (
+	"crypto/tls"
 	"fmt"
 	"math"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,7 +16,6 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
-	"scomconnector/cluster/rpc"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/settings"
@@ -220,17 +221,60 @@ func TestOnlyAnExpiryThatEndsHTTPSDegradesTheStatus(t *testing.T) {
 	}
 }
 
-func TestTheStatusWarnsOfAClientCertificateWhenCheckDoes(t *testing.T) {
-	for days, want := range map[int]int{29: 1, 31: 0} {
-		c, err := publishertest.SelfSigned(publishertest.LeafOptions{NotAfter: time.Now().AddDate(0, 0, days)})
+func TestAClientCertificateThatExpiresRaisesTheNodesAlarm(t *testing.T) {
+	for _, c := range []struct {
+		daysLeft, lifetime int
+		warns, raises      bool
+	}{
+		{daysLeft: 31, lifetime: 365},
+		{daysLeft: 29, lifetime: 365, warns: true},
+		{daysLeft: 2, lifetime: 365, warns: true, raises: true},
+		{daysLeft: -1, lifetime: 6, warns: true, raises: true},
+		{daysLeft: 2, lifetime: 6}, // it is renewed automatically
+	} {
+		end := time.Now().AddDate(0, 0, c.daysLeft)
+		cert, err := publishertest.SelfSigned(publishertest.LeafOptions{NotBefore: end.AddDate(0, 0, -c.lifetime), NotAfter: end})
 		must(t, err)
 		file := filepath.Join(t.TempDir(), "client.pem")
-		os.WriteFile(file, slices.Concat(c.CertPEM, c.KeyPEM), 0o600)
+		must(t, os.WriteFile(file, slices.Concat(cert.CertPEM, cert.KeyPEM), 0o600))
 		hook := fmt.Sprintf(`"Destinations": [{"Name": "h", "Type": "webhook", "Url": "https://h/x", "ClientCertFile": %q}],`, file)
-		got, _ := nodeOf(newFakeCluster(t, 1, "primary", "primary").seeded(hook), nil).survey.serve(t.Context(), rpc.None{})
-		if len(got.Warnings) != want {
-			t.Errorf("%d days before: got %q, want %d warnings", days, got.Warnings, want)
+		atDestination := nodeOf(newFakeCluster(t, 1, "primary", "primary").seeded(hook), nil)
+		atEtcd := nodeOf(newFakeCluster(t, 1, "primary", "primary").seeded(""), nil)
+		atEtcd.opts.Node.Coordination = "etcd"
+		atEtcd.opts.Node.Etcd = settings.Etcd{CertFile: file, KeyFile: file}
+
+		for _, n := range []*node{atDestination, atEtcd} {
+			warns := slices.ContainsFunc(n.status().Warnings, func(w string) bool { return strings.Contains(w, file) })
+			alarm := n.certs.firstToExpire().Alarm("certificate-primary", "primary", time.Now())
+			if warns != c.warns || alarm.Raised != c.raises {
+				t.Errorf("%+v: got the warning %v and the alarm %+v", c, warns, alarm)
+			}
+			if c.raises {
+				wantText(t, "the alarm", alarm.Text, file, alert.CauseHTTPSCertExpiry.Remedy())
+			}
 		}
+	}
+}
+
+func TestEtcdsOwnCertificateRaisesAServersAlarm(t *testing.T) {
+	cert, err := publishertest.SelfSigned(publishertest.LeafOptions{
+		Hosts: []string{"127.0.0.1"}, NotBefore: time.Now().AddDate(-1, 0, 0), NotAfter: time.Now().AddDate(0, 0, 10),
+	})
+	must(t, err)
+	etcd := httptest.NewUnstartedServer(nil)
+	etcd.TLS = &tls.Config{Certificates: []tls.Certificate{cert.TLS}}
+	etcd.StartTLS()
+	defer etcd.Close()
+	caFile := filepath.Join(t.TempDir(), "etcd-ca.crt")
+	must(t, os.WriteFile(caFile, cert.CertPEM, 0o600))
+
+	n := nodeOf(newFakeCluster(t, 1, "primary", "primary").seeded(""), nil)
+	n.certs.etcd = newEtcdCertificates(&settings.Node{Coordination: "etcd", Etcd: settings.Etcd{Endpoints: []string{etcd.URL}, CaFile: caFile}})
+	n.certs.etcd.refresh(t.Context())
+	snapshot := n.snapshot()
+	got := health.ServerCertificateAlarms(snapshot.ServerCertificates(), nil, time.Now())
+	if len(got) != 1 || !got[0].Raised || !strings.Contains(got[0].Text, "etcd "+etcd.Listener.Addr().String()) {
+		t.Errorf("got %+v, want one alarm that names etcd's member", got)
 	}
 }
 

@@ -123,10 +123,6 @@ func (s *survey) serve(ctx context.Context, _ rpc.None) (surveyResponse, error) 
 			fmt.Sprintf("%s would be unable to use etcd after a restart: Etcd.Password: %v", node.NodeID, err))
 	}
 	cfg, _ := n.settings.Get() // nil without usable settings, which the status reports
-	for _, e := range node.ExpiringClientCertificates(cfg) {
-		resp.Warnings = append(resp.Warnings, fmt.Sprintf("%s %s of %s is valid only until %s: renew it",
-			e.Key, e.Path, node.NodeID, e.At.Format(time.DateOnly)))
-	}
 	if cfg != nil {
 		for _, conflict := range cfg.PasswordConflicts() {
 			resp.Warnings = append(resp.Warnings, fmt.Sprintf("on %s, %s", node.NodeID, conflict))

@@ -40,7 +40,8 @@ type CertExpiry struct {
 	Key         string
 	Path        string
 	At          time.Time
-	ExpiresSoon bool // expires soon or has expired, and has a warning or fault
+	ExpiresSoon bool          // expires soon or has expired, and has a warning or fault
+	lifetime    time.Duration // 0 for a further certificate of the file
 }
 
 // OK reports whether the check found no faults, so that a node can start with these files or apply

@@ -9,6 +9,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/certfile"
+	"scomconnector/poller/kit/netfault"
 	"scomconnector/publisher"
 )
 
@@ -173,6 +174,7 @@ func (c *Checker) checkExpiry(key, path string, cert *x509.Certificate, warningP
 		Path:        path,
 		At:          cert.NotAfter.UTC(),
 		ExpiresSoon: time.Until(cert.NotAfter) < warningPeriod,
+		lifetime:    cert.NotAfter.Sub(cert.NotBefore),
 	})
 
 	until := cert.NotAfter.UTC().Format(time.DateOnly)
@@ -220,7 +222,7 @@ func (c *Checker) checkClientCerts(s *Cluster) {
 }
 
 // ExpiringClientCertificates returns the client certificates for etcd and for destinations that
-// have expired or will expire soon. s may be nil.
+// have expired or will expire soon, unless they are still renewed automatically. s may be nil.
 func (n *Node) ExpiringClientCertificates(s *Cluster) []CertExpiry {
 	c := &Checker{report: &Report{}, lineOfKey: func(string) int { return 0 }}
 	if n.Coordination == "etcd" {
@@ -229,7 +231,9 @@ func (n *Node) ExpiringClientCertificates(s *Cluster) []CertExpiry {
 	if s != nil {
 		c.checkClientCerts(s)
 	}
-	return slices.DeleteFunc(c.report.Expiries, func(e CertExpiry) bool { return !e.ExpiresSoon })
+	return slices.DeleteFunc(c.report.Expiries, func(e CertExpiry) bool {
+		return !e.ExpiresSoon || time.Until(e.At) > e.lifetime/netfault.LifetimeDivisor
+	})
 }
 
 // ExpiryCause returns the cause to report for the expiry of the certificate that a key of node.json

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,7 +20,7 @@ const expiryAlarmLead = 14 * 24 * time.Hour
 
 // Certificate describes the expiry of a node's certificate file. Nodes exchange it as JSON.
 type Certificate struct {
-	Source    string    `json:"what"` // key in node.json, a space, and the path; empty if there is no file
+	Source    string    `json:"what"` // key in the settings, a space, and the path; empty if there is no file
 	ExpiresAt time.Time `json:"end"`
 	// HTTPSExpiresAt is when the file stops working for the API port, or zero if that port can do
 	// without it.
@@ -82,8 +83,7 @@ func (in *Snapshot) httpsFindings() []finding {
 func (c Certificate) Alarm(kind, node string, now time.Time) alarms.Alarm {
 	a := alarms.Alarm{Kind: kind, Raised: c.Source != "" && c.ExpiresAt.Sub(now) < expiryAlarmLead}
 	a.ClearedText = wording.CertificatesRenewed.Fill(wording.Facts{Node: node})
-	key, _, _ := strings.Cut(c.Source, " ")
-	a.Headline = settings.ExpiryCause(key).Headline("", node)
+	a.Headline = c.cause().Headline("", node)
 	if a.Raised {
 		a.Text = wording.CertificateAlarm.Fill(wording.Facts{
 			Node:   node,
@@ -108,7 +108,10 @@ func (c Certificate) expiryText(now time.Time) string {
 	})
 }
 
-func (c Certificate) renewalAdvice() string {
+func (c Certificate) renewalAdvice() string { return c.cause().Remedy() }
+
+// cause returns the cause of the expiry. A client certificate is renewed like that of the status page.
+func (c Certificate) cause() alert.Cause {
 	key, _, _ := strings.Cut(c.Source, " ")
-	return settings.ExpiryCause(key).Remedy()
+	return cmp.Or(settings.ExpiryCause(key), alert.CauseHTTPSCertExpiry)
 }

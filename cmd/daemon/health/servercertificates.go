@@ -21,7 +21,7 @@ const (
 	urgentCertKindPrefix = serverCertKindPrefix + "urgent-"
 )
 
-// ServerCertificate is the certificate of a SCOM server, a destination or its token server.
+// ServerCertificate is the certificate of a SCOM server, a destination, its token server, or etcd.
 type ServerCertificate struct {
 	Server string // such as "LAM moog1"
 	netfault.Expiry
@@ -40,6 +40,9 @@ func (in *Snapshot) ServerCertificates() []ServerCertificate {
 	}
 	for _, c := range in.Consoles {
 		add("SCOM server "+c.Name, c.Certificate)
+	}
+	for host, e := range in.EtcdCertificates {
+		add("etcd "+host, e)
 	}
 	for _, l := range in.Endpoints {
 		add(endpointNoun(l.Type)+" "+l.Name, l.Certificate)

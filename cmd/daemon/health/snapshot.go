@@ -8,6 +8,7 @@ import (
 	"scomconnector/cmd/daemon/failover"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/syncback"
@@ -59,6 +60,7 @@ type Snapshot struct {
 
 	SecretMismatches   map[string]failover.SecretMismatch // by standby
 	MemberCertificates map[string]Certificate             // by member; its first certificate to expire
+	EtcdCertificates   map[string]netfault.Expiry         // by host and port
 	StandbyProblems    map[string]failover.StandbyProblem // by standby
 }
 

@@ -14,9 +14,9 @@ import (
 const (
 	// ExpiryWarningPeriod is how long before a server's certificate expires its renewal is due.
 	ExpiryWarningPeriod = 14 * 24 * time.Hour
-	// lifetimeDivisor shortens that period to a tenth of a certificate's lifetime. A certificate
+	// LifetimeDivisor shortens that period to a tenth of a certificate's lifetime. A certificate
 	// for 6 or 90 days is renewed automatically, when about a third of its lifetime is left.
-	lifetimeDivisor = 10
+	LifetimeDivisor = 10
 	// renewalSettleTime is how long a certificate that is due must stay unseen to count as renewed.
 	// Several machines may serve one name, and an alarm must not follow each handshake.
 	renewalSettleTime = 15 * time.Minute
@@ -59,7 +59,7 @@ func (s *ServerCertificate) Observe(chains [][]*x509.Certificate) {
 		c := slices.MinFunc(chain, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
 		if c.NotAfter.After(e.ExpiresAt) {
 			e.ExpiresAt = c.NotAfter
-			e.dueAt = c.NotAfter.Add(-min(ExpiryWarningPeriod, c.NotAfter.Sub(c.NotBefore)/lifetimeDivisor))
+			e.dueAt = c.NotAfter.Add(-min(ExpiryWarningPeriod, c.NotAfter.Sub(c.NotBefore)/LifetimeDivisor))
 		}
 	}
 	s.mu.Lock()
