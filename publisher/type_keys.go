@@ -110,6 +110,8 @@ type Entry struct {
 	// pipeline of SCOM's events.
 	GetsAlerts, GetsEvents, ForEvents bool
 	SyncsBack                         bool
+	// Siblings are the names of the other entries of this type. They are set only for Type.Open.
+	Siblings []string
 
 	Values map[string]Value // of the type's Keys, by name
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // publisherConfig completes cfg for a destination that is not a LAM, with all secrets resolved.
-func (e *DestinationEntry) publisherConfig(cfg publisher.Config, stream string) (publisher.Config, error) {
+func (e *DestinationEntry) publisherConfig(cfg publisher.Config, stream string, all []DestinationEntry) (publisher.Config, error) {
 	entry, err := e.resolved(stream, false)
 	if err != nil {
 		return cfg, err
@@ -40,6 +40,11 @@ func (e *DestinationEntry) publisherConfig(cfg publisher.Config, stream string) 
 	if t.LoadLogonCert == nil {
 		endpoint.ClientCertFile = entry.Text(publisher.ClientCertFile)
 		endpoint.ClientKeyFile = endpoint.ClientCertFile
+	}
+	for _, other := range all {
+		if other.Type == e.Type && other.Name != e.Name {
+			entry.Siblings = append(entry.Siblings, other.Name)
+		}
 	}
 	cfg.Kind = t.Open(entry)
 	cfg.Endpoints = []publisher.EndpointConfig{endpoint}

@@ -31,6 +31,10 @@ var LifeCycle = decide.LifeCycle{MinEndState: alert.StateResolved, NeedsRefresh:
 // Kind is the publisher.Kind for one Alertmanager instance, which is used through its API v2.
 type Kind struct {
 	Headers map[string]string // may hold secrets, and are never shown
+	// Name is the destination's name, and Siblings are those of the other destinations that may post to
+	// the same Alertmanager.
+	Name     string
+	Siblings []string
 }
 
 // RequestFormat implements publisher.Kind.
@@ -45,12 +49,13 @@ func (k Kind) Open(cfg publisher.SessionConfig) (publisher.Session, error) {
 		return nil, err
 	}
 	cfg.URL.Path = strings.TrimSuffix(strings.TrimRight(cfg.URL.Path, "/"), alertsPath) + alertsPath
-	return &session{Session: s}, nil
+	return &session{Session: s, kind: k}, nil
 }
 
 // session is a webhook's Session that also tracks Alertmanager's clock.
 type session struct {
 	publisher.Session
+	kind      Kind
 	clockLead time.Duration // how far Alertmanager's clock is ahead; errs on the low side
 }
 
@@ -72,6 +77,10 @@ const (
 	// idLabel holds the SCOM alert's ID. All label sets of one alert have it, so firing.go can find
 	// the outdated sets.
 	idLabel = "scom_alert_id"
+	// senderAnnotation names the destination that has posted an alert. Two teams can give one alert
+	// different labels, and neither may take the other's set for an outdated one of its own. A label
+	// would make every alert fire anew after a rename.
+	senderAnnotation = "scom_destination"
 	// endsAtKey is the first key of an ended alert, so that hasEnded need not parse the event.
 	endsAtKey = `"endsAt":`
 	// Limits in characters. Alertmanager has none, but both it and the leader keep every open alert

@@ -77,11 +77,11 @@ func newLabelSet(labels map[string]string) labelSet {
 
 // postableAlert is an alert in the format of Alertmanager's API.
 type postableAlert struct {
-	Labels       json.RawMessage `json:"labels"`
-	Annotations  json.RawMessage `json:"annotations,omitempty"`
-	StartsAt     time.Time       `json:"startsAt,omitzero"`
-	EndsAt       time.Time       `json:"endsAt,omitzero"`
-	GeneratorURL string          `json:"generatorURL,omitempty"`
+	Labels       json.RawMessage   `json:"labels"`
+	Annotations  map[string]string `json:"annotations,omitempty"`
+	StartsAt     time.Time         `json:"startsAt,omitzero"`
+	EndsAt       time.Time         `json:"endsAt,omitzero"`
+	GeneratorURL string            `json:"generatorURL,omitempty"`
 }
 
 // Track implements publisher.Tracker.
@@ -126,16 +126,17 @@ func (f *firingTracker) publish(ctx context.Context, batch []alert.Event, o aler
 // Alertmanager's startsAt shows when the alert first arrived since its last restart. SCOM's time is
 // in the annotation time_added.
 func (f *firingTracker) expand(event []byte) (body []byte, id string, active []labelSet) {
-	var incoming postableAlert
+	incoming := postableAlert{Annotations: map[string]string{}}
 	var labels map[string]string
 	if json.Unmarshal(event, &incoming) != nil || json.Unmarshal(incoming.Labels, &labels) != nil {
 		// The event was parked while the destination had another Type; let Alertmanager report the error.
 		return event, "", nil
 	}
 	id = labels[idLabel]
-	if keepFiringHost(labels, f.sets[id], string(incoming.Annotations)) {
+	if keepFiringHost(labels, f.sets[id], fmt.Sprint(incoming.Annotations)) {
 		incoming.Labels = json.RawMessage(newLabelSet(labels))
 	}
+	incoming.Annotations[senderAnnotation] = f.session.kind.Name
 
 	current := newLabelSet(labels)
 	now := time.Now().Add(f.session.clockLead).UTC().Truncate(time.Millisecond)
@@ -264,7 +265,7 @@ func (f *firingTracker) list(ctx context.Context) *alert.Outage {
 	return f.dest.Get(ctx, url.Values{"filter": {idLabel + `=~".+"`}}, listTimeout,
 		func(res *http.Response, progress func()) error {
 			f.session.updateClockLead(res.Header)
-			sets, err := readFiring(io.LimitReader(res.Body, maxListBytes), progress)
+			sets, err := readFiring(io.LimitReader(res.Body, maxListBytes), f.session.kind.Siblings, progress)
 			if err == nil {
 				for id := range f.ended {
 					f.hasIgnoredEnd = f.hasIgnoredEnd || len(sets[id]) > len(f.sets[id])
@@ -276,8 +277,9 @@ func (f *firingTracker) list(ctx context.Context) *alert.Outage {
 		})
 }
 
-// readFiring decodes Alertmanager's list one alert at a time, and calls progress after each.
-func readFiring(r io.Reader, progress func()) (map[string][]labelSet, error) {
+// readFiring decodes Alertmanager's list one alert at a time, and calls progress after each. It leaves
+// out the alerts of the siblings.
+func readFiring(r io.Reader, siblings []string, progress func()) (map[string][]labelSet, error) {
 	entry := &io.LimitedReader{R: r, N: maxEntryBytes}
 	dec := json.NewDecoder(entry)
 	sets := map[string][]labelSet{}
@@ -286,12 +288,13 @@ func readFiring(r io.Reader, progress func()) (map[string][]labelSet, error) {
 	}
 
 	for ; dec.More(); progress() {
-		var a struct{ Labels map[string]string }
+		var a struct{ Labels, Annotations map[string]string }
 		if err := dec.Decode(&a); err != nil {
 			return nil, fmt.Errorf("read the list: %w", err)
 		}
 		entry.N = maxEntryBytes
-		if id := a.Labels[idLabel]; id != "" && len(sets) < maxTracked {
+		isOwn := !slices.Contains(siblings, a.Annotations[senderAnnotation])
+		if id := a.Labels[idLabel]; isOwn && id != "" && len(sets) < maxTracked {
 			sets[id] = append(sets[id], newLabelSet(a.Labels))
 		}
 	}

@@ -8,10 +8,12 @@ var Type = publisher.Type{
 	Product: "Alertmanager",
 	Traits:  publisher.Traits{LifeCycle: LifeCycle, Paging: publisher.PagesAsCluster, Shape: Shape},
 	Keys:    []publisher.Key{publisher.Username, publisher.Password, publisher.ClientCertFile, publisher.Headers},
-	Open:    func(e publisher.Entry) publisher.Kind { return Kind{Headers: e.Members(publisher.Headers)} },
+	Open:    open,
 	Check:   check,
-	// This is not a fault, because the entries' Filters may never overlap.
-	SharedAddressWarning: "if both select an alert, each resolves the other's copy. Use one entry",
+}
+
+func open(e publisher.Entry) publisher.Kind {
+	return Kind{Headers: e.Members(publisher.Headers), Name: e.Name, Siblings: e.Siblings}
 }
 
 func check(c *publisher.Checker) {

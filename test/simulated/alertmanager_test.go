@@ -82,6 +82,31 @@ func (w *world) escalate(id string) {
 	w.group.Update(id, "System", func(a *scomtest.Alert) { a.Severity = scomtest.Error })
 }
 
+func TestTwoTeamsAtOneAlertmanagerKeepTheirOwnAlerts_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	team := func(name string) string {
+		return fmt.Sprintf(`{"Name": %q, "Type": "alertmanager", "Url": "http://localhost:9093", "Mapping": {"labels.team": "'%[1]s'"}}`, name)
+	}
+	teams := site{lams: noLAM, settings: `"MinPollCycleTime": 10, "Destinations": [` + team("dba") + "," + team("erp") + "],"}
+	inWorld(t, teams, func(w *world) {
+		am := &alertmanager{w: w}
+		defer w.serve("localhost:9093", am)()
+		id := w.warning("Offline")
+		am.shows(time.Minute, "Offline warning dba", "Offline warning erp")
+		w.crashAndStart("primary") // each pipeline then lists the firing alerts
+		for range 180 {
+			w.pass(time.Second)
+			am.shows(0, "Offline warning dba", "Offline warning erp")
+		}
+
+		w.change("primary", `"Name": "erp"`, `"Name": "sap", "PreviousName": "erp"`)
+		w.escalate(id)
+		am.shows(time.Minute, "Offline critical dba", "Offline critical erp")
+		w.group.SetState(id, scomtest.Closed, "bob")
+		am.shows(time.Minute)
+	})
+}
+
 func TestAnAlertsLifeAtAlertmanager(t *testing.T) {
 	withAlertmanager(t, site{settings: quick}, func(w *world, am *alertmanager) {
 		text := `<b>"C:"</b> & {{ .Labels }} ` + strings.Repeat("ü", 5000)
