@@ -133,7 +133,7 @@ func percentEncode(value string) string {
 // isCloseOrTest reports whether the event belongs at CloseUrl. A test event is the close of an
 // alert that does not exist.
 func isCloseOrTest(e *alert.Event) bool {
-	return isClose(e) || e.Kind == KindTest || e.Kind == alert.KindProbe
+	return IsClose(e) || e.Kind == KindTest || e.Kind == alert.KindProbe
 }
 
 // goesToCloseURL reports whether the request with the picked events is posted to CloseUrl. A

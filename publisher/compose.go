@@ -17,20 +17,34 @@ import (
 type Composer interface {
 	// CountFitting returns how many of the first events fit into one call of Compose, at least one.
 	CountFitting(events []alert.Event) int
-	// Compose returns the bodies of the requests that deliver the events, in order. It returns none
-	// if the receiver needs no request for them.
-	Compose(events []alert.Event) [][]byte
+	// Compose returns the requests that deliver the events, in order. It returns none if the receiver
+	// needs no request for them.
+	Compose(events []alert.Event) []Request
+}
+
+// Request is one POST that a Composer has built.
+type Request struct {
+	Body    []byte
+	Subpath string // as in alert.Event
 }
 
 // composeProgress counts the accepted requests of each event that needs several. Without it, a
 // receiver that accepts one request and returns 429 for the next would get the first request
 // forever.
-type composeProgress map[alert.Version]int
+type composeProgress map[composedEvent]int
+
+// composedEvent identifies the requests of an event. At its next try, the same version or kind of
+// alarm may need other requests, which their number shows.
+type composedEvent struct {
+	version  alert.Version
+	kind     string
+	requests int
+}
 
 func (a *attempt) dropOtherProgress() {
 	for _, ep := range a.dest.endpoints {
-		maps.DeleteFunc(ep.progress, func(v alert.Version, _ int) bool {
-			return !slices.ContainsFunc(a.batch, func(e alert.Event) bool { return e.Version == v })
+		maps.DeleteFunc(ep.progress, func(c composedEvent, _ int) bool {
+			return !slices.ContainsFunc(a.batch, func(e alert.Event) bool { return e.Version == c.version })
 		})
 	}
 }
@@ -53,30 +67,27 @@ func (a *attempt) sendPiece(ctx context.Context, ep *endpoint, piece []int, time
 		return a.send(ctx, ep, a.batch, piece, timeout)
 	}
 
-	bodies := composer.Compose(a.events(piece))
-	if len(bodies) == 0 {
+	requests := composer.Compose(a.events(piece))
+	if len(requests) == 0 {
 		for _, i := range piece {
 			a.results[i] = alert.EventUnneeded
 		}
 		return result{class: classDecided}
 	}
 
-	first := a.batch[piece[0]].Version
-	if ep.progress[first] >= len(bodies) { // the event needs fewer requests than at its last try
-		delete(ep.progress, first)
-	}
+	first := composedEvent{version: a.batch[piece[0]].Version, kind: a.batch[piece[0]].Kind, requests: len(requests)}
 	for i := ep.progress[first]; ; i++ {
-		request := alert.Event{Body: bodies[i]}
+		request := alert.Event{Body: requests[i].Body, Subpath: requests[i].Subpath}
 		if len(piece) == 1 { // a pause may apply to single events
-			request.Version = first
-			request.Kind = a.batch[piece[0]].Kind
+			request.Version = first.version
+			request.Kind = first.kind
 		}
 		out := a.send(ctx, ep, []alert.Event{request}, []int{0}, timeout)
 		if out.class != classAccepted {
 			out.partial = i > 0
 			return out
 		}
-		if i == len(bodies)-1 {
+		if i == len(requests)-1 {
 			delete(ep.progress, first)
 			return out
 		}

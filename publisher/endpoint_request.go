@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"strings"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -72,6 +73,8 @@ func (ep *endpoint) postOnce(
 	req, err := ep.newRequest(watch, http.MethodPost, header)
 	if err == nil && format.goesToCloseURL(batch, pick) {
 		req.URL, err = format.CloseURL.Expand(batch[pick[0]].Body)
+	} else if err == nil && len(pick) == 1 && batch[pick[0]].Subpath != "" {
+		req.URL, err = req.URL.Parse(strings.TrimRight(req.URL.EscapedPath(), "/") + batch[pick[0]].Subpath)
 	}
 	if err != nil {
 		return result{

@@ -113,7 +113,7 @@ func TestGoldenMessagesOfEverydayAlerts(t *testing.T) {
 		write := func(heading string, events ...alert.Event) {
 			body := events[0].Body
 			if m.composer != nil {
-				body = m.composer.Compose(events)[0]
+				body = m.composer.Compose(events)[0].Body
 			}
 			fmt.Fprintf(&got, "# %s\n", heading)
 			if err := json.Indent(&got, body, "", " "); err != nil {

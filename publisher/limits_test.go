@@ -13,6 +13,7 @@ import (
 	"scomconnector/publisher/googlechat"
 	"scomconnector/publisher/jira"
 	"scomconnector/publisher/mattermost"
+	"scomconnector/publisher/normalise"
 	"scomconnector/publisher/ntfy"
 	"scomconnector/publisher/publishertest"
 )
@@ -123,25 +124,38 @@ func TestNoValueOfMappingMakesAPagerRejectAnAlert(t *testing.T) {
 		inJira := postToJira(t, mapping, a)
 		inNtfy := postToNtfy(t, mapping, a)
 		want := []string{"sql", "7"}
-		if !slices.Equal(inJira.Tags, want) || inJira.Priority != "P1" || !slices.Equal(inNtfy.Tags, want) || inNtfy.Priority != 5 {
+		if !slices.Equal(inJira.Tags, want) || inJira.Priority != "P2" || !slices.Equal(inNtfy.Tags, want) || inNtfy.Priority != 4 {
 			t.Errorf("%s: got %+v and %+v", tags, inJira, inNtfy)
 		}
 	}
 }
 
-func TestAnAcknowledgementPagesNobodyAtAPagerWithoutUpdates(t *testing.T) {
+func TestAMappedPriorityIsUnderstoodOrAnError(t *testing.T) {
+	a := everydayAlerts()[1].alert
+	if got := postToJira(t, map[string]string{"priority": "priority == 'High' ? 1 : 4"}, a).Priority; got != "P4" {
+		t.Errorf("Jira got %s, want P4", got)
+	}
+	if got := postToNtfy(t, map[string]string{"priority": "priority == 'High' ? 'urgent' : 'Low'"}, a).Priority; got != 2 {
+		t.Errorf("ntfy got %d, want 2", got)
+	}
+	for _, typ := range []*publisher.Type{&jira.Type, &ntfy.Type} {
+		n := must(normalise.Compile(normalise.Config{Shape: typ.Shape, Mapping: map[string]string{"priority": "name"}}))
+		must(n.Append(nil, &a))
+		if n.LastError() == nil {
+			t.Errorf("%s reports no error for the priority %q", typ.Name, a.Name)
+		}
+	}
+}
+
+func TestAnAcknowledgementPagesNobodyAtNtfy(t *testing.T) {
 	a := everydayAlerts()[1].alert
 	a.ResolutionState = alert.StateAcknowledged
-	for typ, server := range map[*publisher.Type]*publishertest.Receiver{
-		&jira.Type: publishertest.NewJira().Receiver,
-		&ntfy.Type: publishertest.NewNtfy(publishertest.NtfySetup{}).Receiver,
-	} {
-		event := eventOf(t, typ.Shape, nil, a)
-		event.IsUpdate = true
-		deliverTo(t, server, typ, map[string]string{"ApiKey": "GenieKey " + publishertest.JiraKey, "Topic": "scom"}, event)
-		if got := server.Counts().Requests; got > 0 {
-			t.Errorf("%s got %d requests", typ.Name, got)
-		}
+	event := eventOf(t, ntfy.Type.Shape, nil, a)
+	event.IsUpdate = true
+	server := publishertest.NewNtfy(publishertest.NtfySetup{})
+	deliverTo(t, server.Receiver, &ntfy.Type, map[string]string{"Topic": "scom"}, event)
+	if got := server.Counts().Requests; got > 0 {
+		t.Errorf("got %d requests", got)
 	}
 }
 

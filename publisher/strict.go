@@ -18,7 +18,8 @@ import (
 // accepts none, before the receiver itself is suspected.
 const minRejectedAlerts = 3
 
-func isClose(e *alert.Event) bool {
+// IsClose reports whether the event ends an alert or an alarm.
+func IsClose(e *alert.Event) bool {
 	isClosedAlert := e.State == alert.StateClosed && !e.IsLogEntry
 	return e.Precaution || e.IsResolve || isClosedAlert
 }
@@ -32,7 +33,7 @@ func (a *attempt) skipUpdates() {
 	for i := range a.batch {
 		e := &a.batch[i]
 		isSelected := skips == SkipsUpdates || e.PreviousState == e.State
-		if isSelected && e.IsUpdate && !e.Pages && !isClose(e) {
+		if isSelected && e.IsUpdate && !e.Pages && !IsClose(e) {
 			a.results[i] = alert.EventUnneeded
 		}
 	}
@@ -57,13 +58,13 @@ func (a *attempt) decideStrict(ep *endpoint, i int, out result) bool {
 			a.results[i] = alert.EventUnneeded
 			return true
 		}
-		if !isClose(event) {
+		if !IsClose(event) {
 			return false
 		}
 		rejection.Summary = ep.displayName() + " rejects its close (HTTP " + statusText(out.status) + ")"
 		rejection.Remedy = alert.CauseEventUnknownAlert.Remedy()
 	case http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity:
-		if event.Kind == "" && !isClose(event) && ep.countInvalidAlert(event.ID) {
+		if event.Kind == "" && !IsClose(event) && ep.countInvalidAlert(event.ID) {
 			return false
 		}
 	default:
@@ -93,7 +94,7 @@ func (ep *endpoint) countInvalidAlert(id alert.ID) bool {
 // close among them.
 func (a *attempt) mayBeUnknownClose(piece []int, out result) bool {
 	return a.dest.format.Strict && out.class == classUnclear && out.status == http.StatusNotFound && len(piece) > 1 &&
-		slices.ContainsFunc(piece, func(i int) bool { return isClose(&a.batch[i]) })
+		slices.ContainsFunc(piece, func(i int) bool { return IsClose(&a.batch[i]) })
 }
 
 // markUnconfirmed updates the picked events if their request may have taken effect although its
@@ -103,7 +104,7 @@ func markUnconfirmed(batch []alert.Event, pick []int, out result) {
 		return
 	}
 	for _, i := range pick {
-		batch[i].MayNotBeOpen = isClose(&batch[i])
+		batch[i].MayNotBeOpen = IsClose(&batch[i])
 		batch[i].NewToDestination = false
 	}
 }

@@ -22,7 +22,7 @@ func TestATitleNamesItsObjectOnce(t *testing.T) {
 	for _, source := range []string{"host", "lower(host)"} {
 		mapping := map[string]string{"source": source}
 		page := eventOf(t, pagerduty.Shape, mapping, portAlert("IF-12")).Body
-		message := slack.Webhook.Compose([]alert.Event{eventOf(t, chat.Shape, mapping, portAlert("IF-12"))})[0]
+		message := slack.Webhook.Compose([]alert.Event{eventOf(t, chat.Shape, mapping, portAlert("IF-12"))})[0].Body
 		for _, got := range []string{string(page), string(message)} {
 			if !strings.Contains(got, want) {
 				t.Errorf("%s: got %s, want the title %q", source, got, want)
@@ -33,7 +33,7 @@ func TestATitleNamesItsObjectOnce(t *testing.T) {
 
 func TestAListNamesALongObjectOnce(t *testing.T) {
 	event := eventOf(t, chat.Shape, nil, portAlert("Uplink"+strings.Repeat("x", 70)))
-	got := string(slack.Webhook.Compose(slices.Repeat([]alert.Event{event}, 10))[0])
+	got := string(slack.Webhook.Compose(slices.Repeat([]alert.Event{event}, 10))[0].Body)
 	if strings.Contains(got, ": Uplink") || !strings.Contains(got, "x (00-1B-54-C2-10-80)") {
 		t.Errorf("got %s, want each port once, with its switch", got)
 	}

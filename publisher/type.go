@@ -54,8 +54,9 @@ type Type struct {
 	// DefaultPath is the path to which the Kind posts if Url has none. It lets a webhook with the
 	// whole address be recognised as the same receiver, when its Type is changed to this one.
 	DefaultPath string
-	// SharedAddressWarning is shown if two entries have the same Url, user and headers.
-	SharedAddressWarning string
+	// SharesAlerts is set if the receiver keeps one alert for each signature, whichever team sends it.
+	// Its own rules then decide who is told.
+	SharesAlerts bool
 	// IsMoogsoft means that the receiver sends close requests to the connector, and that sending
 	// the resulting change in SCOM back to it would reopen a resolved alert there.
 	IsMoogsoft bool

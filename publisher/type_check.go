@@ -1,13 +1,12 @@
 package publisher
 
 import (
-	"cmp"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
 	"scomconnector/poller/kit/resolve"
+	"scomconnector/publisher/normalise"
 )
 
 // Checker collects the problems that a Type finds in an Entry. A key is named as in the entry, as
@@ -73,14 +72,15 @@ func (c *Checker) HasFault(key string) bool {
 	})
 }
 
-var constantExpression = regexp.MustCompile(`^(?:'([^']*)'|"([^"]*)"|(\d+))$`)
-
-// CheckMappedConstant rejects the entry if its Mapping gives the field a constant that is not among
-// the values.
-func (c *Checker) CheckMappedConstant(field string, values []string) {
-	if match := constantExpression.FindStringSubmatch(c.Mapping[field]); match != nil {
-		if value := cmp.Or(match[1:]...); !slices.Contains(values, value) {
-			c.Fault("Mapping."+field, strings.Join(values, ", "), "%q is not a valid value", value)
+// CheckPriority rejects each constant that the entry's Mapping can give the shape's field priority,
+// and that the receiver would not understand.
+func (c *Checker) CheckPriority(shape *normalise.Shape) {
+	for _, value := range normalise.ConstantResults(c.Mapping["priority"]) {
+		if _, isValid := shape.Priorities.Parse(value); !isValid {
+			c.Problems = append(c.Problems, Problem{
+				Level: LevelInvalid, Key: "Mapping.priority", Accepted: shape.Priorities.String(),
+				Format: "%q is not a priority", Args: []string{value},
+			})
 		}
 	}
 }

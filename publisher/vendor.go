@@ -49,9 +49,10 @@ func (s *fixedSession) Sign(_ context.Context, h http.Header) error {
 func (s *fixedSession) Classify(res Response) Classification { return s.classify(res) }
 func (s *fixedSession) Secrets() []string                    { return s.secrets }
 
-// SetDefaultPath sets the path of u, if u has none.
+// SetDefaultPath sets the path of u, if u has none or only its first segments. Vendors publish such a
+// beginning as the address of their API.
 func SetDefaultPath(u *url.URL, path string) {
-	if strings.Trim(u.Path, "/") == "" {
+	if strings.HasPrefix(path, strings.TrimRight(u.Path, "/")+"/") {
 		u.Path = path
 	}
 }

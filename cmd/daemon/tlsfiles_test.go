@@ -22,6 +22,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/text/encoding/unicode"
 
+	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/settings/preflight"
 	"scomconnector/poller/scom"
@@ -152,7 +153,7 @@ func loadAsANode(t *testing.T, dir, key string) error {
 	note(n.LocalTLS())
 	note(preflight.EtcdConfig(n, "").TLS())
 	note(preflight.EtcdConfig(n, "").ClusterTLS.Server())
-	if _, unread := (&certWatcher{node: n}).local(); len(unread) > 0 {
+	if _, unread := (&certWatcher{node: n, settings: settings.NewCurrent(state.New(), "", nil)}).local(); len(unread) > 0 {
 		all = append(all, errors.New(unread[0]))
 	}
 	consoles, err := c.ScomConfig()

@@ -3,7 +3,9 @@ package settings
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 
@@ -119,15 +121,17 @@ func (e *DestinationEntry) checkAddress(r *reader, path string) {
 	}
 }
 
-// checkSharedAddress gives the type's SharedAddressWarning. Headers or a user may select separate
-// tenants at one address.
+// checkSharedAddress warns if two entries would overwrite each other's fields of one alert. This is not
+// a fault, because their Filters may never overlap.
 func (e *DestinationEntry) checkSharedAddress(r *reader, path string, earlier []DestinationEntry) {
-	warning := typeNamed(e.Type).SharedAddressWarning
+	t := typeNamed(e.Type)
 	for _, other := range earlier {
-		same := func(k publisher.Key) bool { return reflect.DeepEqual(e.value(k), other.value(k)) }
-		sameTenant := same(publisher.Username) && same(publisher.Headers)
-		if warning != "" && other.Type == e.Type && sameAddress(e.Url, other.Url) && sameTenant {
-			r.warn(path+".Url", "is also that of destination %s: %s", other.Name, warning)
+		selectsOtherAccount := func(k publisher.Key) bool { return k.SelectsAccount && !reflect.DeepEqual(e.value(k), other.value(k)) }
+		sameAccount := other.Type == e.Type && sameAddress(e.Url, other.Url) && !slices.ContainsFunc(t.Keys, selectsOtherAccount)
+		collides := e.Mapping["signature"] == other.Mapping["signature"] && !maps.Equal(e.Mapping, other.Mapping)
+		if t.SharesAlerts && sameAccount && collides {
+			r.warn(path+".Url", "is also that of destination %s: an alert that both select is one alert there, with the fields "+
+				`of either Mapping. For two alerts, map "signature" to "event.signature + '::%s'"`, other.Name, e.Name)
 		}
 	}
 }

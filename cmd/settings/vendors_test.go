@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"scomconnector/poller/kit/lists"
 )
 
 const aRoutingKey = "s3cret0123456789abcdef0123456789"
@@ -84,15 +86,6 @@ func TestCheckExplainsAChatsAddressOfTheWrongKind(t *testing.T) {
 	}
 }
 
-func TestTwoEntriesForOneAlertmanagerLoadWithAWarning(t *testing.T) {
-	for second, want := range map[string]int{`"https://AM/"`: 1, `"https://am2"`: 0, `"https://am", "Headers": {"X-Scope-OrgID": "plain:dba"}`: 0} {
-		entries := `{"Name": "a", "Type": "alertmanager", "Url": "https://am"}, {"Name": "b", "Type": "alertmanager", "Url": ` + second + "}"
-		if cfg, faults := ParseCluster("f", []byte(someDestinations(entries)), Options{}); len(faults) > 0 || len(cfg.Warnings.withoutInvalidValues()) != want {
-			t.Errorf("%s: got %v and %v, want no fault and %d warnings", second, faults, cfg.Warnings, want)
-		}
-	}
-}
-
 func TestPagerDutysIntegrationURLIsRefusedButStillLoads(t *testing.T) {
 	entry := `{"Name": "d", "Type": "pagerduty", "RoutingKey": "env:KEY", "Url": "https://pd/integration/` + aRoutingKey + `/enqueue"}`
 	cfg, faults := ParseCluster("f", []byte(someDestinations(entry)), Options{})
@@ -119,16 +112,44 @@ func TestComputersWithOtherWildcardsAreWarnings(t *testing.T) {
 	}
 }
 
-func TestAMappedPriorityThatThePagerLacksIsAFault(t *testing.T) {
+func TestTwoMappingsForOneAlertAtAReceiverGetAWarning(t *testing.T) {
+	const now = `"Type": "servicenow", "Url": "https://now", "ApiKey": "plain:key"`
+	const apex = `"Type": "apex-aiops", "Url": "https://apex", "ApiKey": "plain:key"`
+	const team = `, "Mapping": {"custom_info.team": "'erp'"}`
+	for _, c := range []struct {
+		first, second string
+		warns         bool
+	}{
+		{first: now, second: now + team, warns: true},
+		{first: apex, second: apex + team, warns: true},
+		{first: now, second: now},
+		{first: now, second: now + `, "Mapping": {"signature": "event.signature + '::erp'"}`},
+		{first: apex, second: strings.Replace(apex, "plain:key", "plain:other", 1) + team},
+	} {
+		text := someDestinations(`{"Name": "dba", ` + c.first + `}, {"Name": "erp", ` + c.second + `}`)
+		cfg, faults := ParseCluster("f", []byte(text), Options{})
+		if len(faults) > 0 || strings.Contains(fmt.Sprint(cfg.Warnings), "both select") != c.warns {
+			t.Errorf("%+v: got the faults %v and the warnings %v", c, faults, cfg.Warnings)
+		}
+	}
+}
+
+// Such settings are refused as a change, but a node that has them still starts.
+func TestAMappedPriorityThatThePagerLacksIsInvalid(t *testing.T) {
 	const ntfy = `"Type": "ntfy", "Url": "https://ntfy", "Topic": "scom"`
 	const jira = `"Type": "jira", "ApiKey": "plain:key"`
 	for _, c := range []struct {
 		keys, priority string
-		faults         int
-	}{{jira, "'High'", 1}, {jira, "2", 1}, {jira, "'P2'", 0}, {ntfy, "'high'", 1}, {ntfy, "4", 0}, {ntfy, "repeatCount", 0}} {
+		invalid        int
+	}{
+		{jira, "'High'", 1}, {jira, "2", 0}, {jira, "'p2'", 0}, {jira, "priority == 'High' ? 'P1' : 'low'", 1},
+		{ntfy, "'high'", 0}, {ntfy, "4", 0}, {ntfy, "repeatCount", 0}, {ntfy, "owner == '' ? 0 : ''", 1},
+		{ntfy, "{'High': 5, 'Low': 'quiet'}[priority] ?? 6", 2},
+	} {
 		text := someDestinations(`{"Name": "pager", ` + c.keys + `, "Mapping": {"priority": "` + c.priority + `"}}`)
-		if _, faults := ParseCluster("f", []byte(text), Options{}); len(faults) != c.faults {
-			t.Errorf("%s with %s: got %v", c.keys, c.priority, faults)
+		cfg, faults := ParseCluster("f", []byte(text), Options{})
+		if len(faults) > 0 || lists.Count(cfg.Warnings, func(w Fault) bool { return w.invalid }) != c.invalid {
+			t.Errorf("%s with %s: got the faults %v and the warnings %v", c.keys, c.priority, faults, cfg.Warnings)
 		}
 	}
 }

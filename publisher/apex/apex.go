@@ -25,14 +25,15 @@ var apiKey = publisher.Key{
 
 // Type declares one tenant of APEX AIOps.
 var Type = publisher.Type{
-	Name:       "apex-aiops",
-	Product:    "APEX AIOps",
-	Traits:     publisher.Traits{Paging: publisher.PagesByRules, Shape: Shape, Remind: 24 * time.Hour},
-	URLLabel:   "endpoint URL",
-	Keys:       []publisher.Key{apiKey},
-	Reminds:    true,
-	Open:       func(e publisher.Entry) publisher.Kind { return Kind{Key: e.Text(apiKey)} },
-	IsMoogsoft: true,
+	Name:         "apex-aiops",
+	Product:      "APEX AIOps",
+	Traits:       publisher.Traits{Paging: publisher.PagesByRules, Shape: Shape, Remind: 24 * time.Hour},
+	URLLabel:     "endpoint URL",
+	Keys:         []publisher.Key{apiKey},
+	Reminds:      true,
+	Open:         func(e publisher.Entry) publisher.Kind { return Kind{Key: e.Text(apiKey)} },
+	IsMoogsoft:   true,
+	SharesAlerts: true,
 }
 
 // Kind is the publisher.Kind for one tenant of APEX AIOps.

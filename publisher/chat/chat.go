@@ -81,7 +81,7 @@ func (k *Kind) CountFitting(events []alert.Event) int {
 
 // Compose implements publisher.Composer. For a few events, it shortens the longest descriptions
 // until the blocks fit. Otherwise it returns a list.
-func (k *Kind) Compose(events []alert.Event) [][]byte {
+func (k *Kind) Compose(events []alert.Event) []publisher.Request {
 	if len(events) <= maxDetailedAlerts {
 		notices := parseNotices(events, false)
 		for limit := maxText + len("\n") + maxFields; limit >= minDescriptionChars; limit = limit * 3 / 4 {
@@ -89,9 +89,9 @@ func (k *Kind) Compose(events []alert.Event) [][]byte {
 				notices[i].shorten(limit)
 			}
 			if body, fits := k.RenderBlocks(notices); fits {
-				return [][]byte{body}
+				return []publisher.Request{{Body: body}}
 			}
 		}
 	}
-	return [][]byte{k.RenderList(parseNotices(events, true))}
+	return []publisher.Request{{Body: k.RenderList(parseNotices(events, true))}}
 }

@@ -44,7 +44,7 @@ func events(t *testing.T, n int, a alert.Alert) []alert.Event {
 // shown is what the channel shows of one message.
 func shown(t *testing.T, kind *chat.Kind, events []alert.Event) publishertest.Message {
 	t.Helper()
-	body := kind.Compose(events)[0]
+	body := kind.Compose(events)[0].Body
 	m, ok := publishertest.ReadTeamsCard(body)
 	if kind != teams.Workflow {
 		var err error
@@ -101,7 +101,7 @@ func TestFiveAlertsKeepTheirBlocksHoweverLongTheirDescriptions(t *testing.T) {
 func TestAWorkflowGetsOnlyThePlainText(t *testing.T) {
 	for _, n := range []int{1, 6} {
 		var post map[string]any
-		body := slack.Workflow.Compose(events(t, n, alert.Alert{Name: "Offline", PrincipalName: "sql07", Severity: alert.Error}))[0]
+		body := slack.Workflow.Compose(events(t, n, alert.Alert{Name: "Offline", PrincipalName: "sql07", Severity: alert.Error}))[0].Body
 		if err := json.Unmarshal(body, &post); err != nil {
 			t.Fatal(err)
 		}

@@ -92,7 +92,7 @@ func TestTheTextOfASlackPostMentionsNobody(t *testing.T) {
 		6: "New: @\u200Bchannel on",
 	} {
 		var post struct{ Text string }
-		if err := json.Unmarshal(slack.Webhook.Compose(slices.Repeat([]alert.Event{event}, count))[0], &post); err != nil {
+		if err := json.Unmarshal(slack.Webhook.Compose(slices.Repeat([]alert.Event{event}, count))[0].Body, &post); err != nil {
 			t.Fatal(err)
 		}
 		if !strings.Contains(post.Text, want) || strings.Contains(post.Text, "@channel") {

@@ -8,8 +8,8 @@ import (
 	"scomconnector/publisher/normalise"
 )
 
-// shape formats the request that creates an alert. A close has the same body, of which Jira reads
-// only the source.
+// shape formats the request that creates an alert, with the signature in place of the alias. A close
+// or an acknowledgement has the same body, of which Jira reads only the source.
 var shape = &normalise.Shape{
 	Append:       appendAlert,
 	IsShapeField: isShapeField,
@@ -19,9 +19,8 @@ var shape = &normalise.Shape{
 	NameField:    "details.name",
 	HostField:    "details.host",
 	ObjectField:  "details.object",
+	Priorities:   &normalise.Priorities{{"P1", "1"}, {"P2", "2"}, {"P3", "3"}, {"P4", "4"}, {"P5", "5"}},
 }
-
-var priorities = []string{"P1", "P2", "P3", "P4", "P5"}
 
 // isShapeField reports whether a key of Mapping names a field of Jira's alert. The description and
 // the details have the keys description and custom_info.NAME, as for other types.
@@ -45,26 +44,15 @@ func appendAlert(dst []byte, e *normalise.Event) []byte {
 	severity := e.SeveritySuffix()
 	place := strings.TrimPrefix(alert.Title("", e.Host(), e.Object()), " on ")
 	dst = normalise.AppendFields(dst, []normalise.Field{
-		{"alias", e.Key(maxAlias)},
+		{"alias", e.Key(maxSignature)},
 		{"message", plain(e.MappedOr("message", e.Title(maxMessage-len(severity))+severity), maxMessage)},
 		{"entity", plain(e.MappedOr("entity", place), maxEntity)},
-		{"priority", priority(e)},
+		{"priority", e.Priority()},
 		{"description", plain(e.Details(), maxDescription)},
 		{"source", "SCOM"},
 	})
 	dst = normalise.AppendFields(append(dst[:len(dst)-1], `,"details":`...), details(e))
 	return append(e.AppendTags(dst, maxTags, maxTag), '}')
-}
-
-// priority ignores a value of Mapping with which Jira would reject the alert.
-func priority(e *normalise.Event) string {
-	switch mapped := e.MappedOr("priority", ""); {
-	case slices.Contains(priorities, mapped):
-		return mapped
-	case e.Severity >= 3:
-		return "P1"
-	}
-	return "P3"
 }
 
 // details leaves out the fields of Mapping for which there is no room.

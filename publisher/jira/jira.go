@@ -1,11 +1,11 @@
-// Package jira creates and closes alerts through an API integration of Jira Service Management.
+// Package jira creates, acknowledges and closes alerts through an API integration of Jira Service
+// Management. Start with jira.go. event.go formats an alert, and requests.go chooses its requests.
 package jira
 
 import (
 	"bytes"
 	"net/http"
 	"regexp"
-	"strings"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -40,58 +40,39 @@ var Type = publisher.Type{
 	Keys:        []publisher.Key{apiKey},
 	Reminds:     true,
 	Open:        open,
-	Check:       check,
+	Check:       func(c *publisher.Checker) { c.CheckPriority(shape) },
+	Preview:     preview,
 }
 
-func check(c *publisher.Checker) {
-	c.CheckMappedConstant("priority", priorities)
-	if _, err := closeURL(c.URL); err != nil {
-		c.Fault("Url", "such as https://api.atlassian.com", "%s", err.Error())
-	}
-}
-
-// closeURL returns the address that closes an alert. base may be the server, or the whole address
-// that creates alerts.
-func closeURL(base string) (*publisher.CloseURL, error) {
-	base = strings.TrimRight(base, "/")
-	if strings.EqualFold(base, publisher.Origin(base)) {
-		base += alertsPath
-	}
-	return publisher.ParseCloseURL(base + "/{alias}/close?identifierType=alias")
-}
-
-// kind is a webhook that knows Jira's path and responses.
+// kind is the publisher.Kind for one API integration.
 type kind struct {
-	publisher.Webhook
+	key  string // the value of the header Authorization
+	mark string // see teamMark
 }
 
 func open(e publisher.Entry) publisher.Kind {
-	closes, _ := closeURL(e.URL) // check has accepted it
-	return kind{Webhook: publisher.Webhook{
-		Body:     publisher.BodyObject,
-		Headers:  map[string]string{"Authorization": e.Text(apiKey)},
-		CloseURL: closes,
-		Skips:    publisher.SkipsUpdates,
-	}}
+	return kind{key: e.Text(apiKey), mark: teamMark(e.Text(apiKey))}
+}
+
+func preview(e alert.Event) publisher.Message {
+	e.Pages = true
+	return publisher.Message{JSON: kind{mark: "::TEAM"}.Compose([]alert.Event{e})[0].Body}
 }
 
 // RequestFormat implements publisher.Kind.
 func (k kind) RequestFormat() publisher.RequestFormat {
-	format := k.Webhook.RequestFormat()
-	format.QuotesReceipts = false
-	format.Probe = publisher.ProbeRequest{
+	return publisher.RequestFormat{MaxEvents: 1, Strict: true, Probe: publisher.ProbeRequest{
 		Body:            "{}",
 		RejectionStatus: http.StatusUnprocessableEntity,
 		SuccessText:     "it does not reject the key. Only an alert shows whether the integration is turned on",
 		AcceptsAnyKey:   true,
-	}
-	return format
+	}}
 }
 
 // Open implements publisher.Kind.
 func (k kind) Open(cfg publisher.SessionConfig) (publisher.Session, error) {
 	publisher.SetDefaultPath(cfg.URL, alertsPath)
-	return publisher.NewSession(classify, k.Headers), nil
+	return publisher.NewSession(classify, map[string]string{"Authorization": k.key}), nil
 }
 
 // malformedKey matches a message that has the same status as the rejection of an invalid alert.

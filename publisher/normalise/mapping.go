@@ -165,6 +165,9 @@ func (n *Normaliser) applyMapping(e *Event, a *alert.Alert) {
 		if err == nil {
 			err = entry.set(e, v)
 		}
+		if err == nil && entry.field == "priority" && n.cfg.Shape.Priorities != nil {
+			err = e.checkPriority()
+		}
 		if err != nil {
 			if !isVanished {
 				n.recordError("Mapping."+entry.field, err)

@@ -31,6 +31,8 @@ type Shape struct {
 	IsShapeField func(name string) (bool, error)
 	// AllowsLists means that such a field may also be a list or an object.
 	AllowsLists bool
+	// Priorities are the values of the shape's field priority, or nil if it has none.
+	Priorities *Priorities
 
 	// KeyField is the path, in the encoded event, of the key by which the destination finds an
 	// alert again. Dots separate the names of nested objects. It is empty for ListedShape.

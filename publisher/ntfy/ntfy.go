@@ -65,7 +65,7 @@ func checkTopic(c *publisher.Checker) {
 }
 
 func check(c *publisher.Checker) {
-	c.CheckMappedConstant("priority", []string{"1", "2", "3", "4", "5"})
+	c.CheckPriority(shape)
 	// At a topic's own address, ntfy would show the JSON as the message.
 	if u, err := url.Parse(c.URL); err == nil && strings.Trim(u.Path, "/") != "" {
 		c.Fault("Url", "such as https://ntfy.contoso.com", "has a path: give only the server here, and the topic in Topic")

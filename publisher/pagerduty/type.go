@@ -71,7 +71,7 @@ func checkRoutingKey(c *publisher.Checker) {
 
 func preview(e alert.Event) publisher.Message {
 	e.Pages = true
-	return publisher.Message{JSON: Kind{RoutingKey: redact.Hidden}.Compose([]alert.Event{e})[0]}
+	return publisher.Message{JSON: Kind{RoutingKey: redact.Hidden}.Compose([]alert.Event{e})[0].Body}
 }
 
 // apiURL returns the address of the REST API in the same region as the Events API at origin.

@@ -56,6 +56,7 @@
 //   - the start of https://developer.atlassian.com/cloud/jira/service-desk-ops/jira-service-desk-ops.1.postman.json
 //   - https://docs.opsgenie.com/docs/alert-api
 //   - https://docs.opsgenie.com/docs/api-rate-limiting
+//   - for one alias in several teams, issue 3639 of prometheus/alertmanager
 //   - for errors and a disabled integration, the clients of Alertmanager and ccfos/nightingale
 //
 // ntfy:
@@ -78,7 +79,7 @@
 // # Assumptions without a source
 //
 // Jira Service Management:
-//   - A close ignores the fields of a create.
+//   - A close or an acknowledgement ignores the fields of a create.
 //   - A field that is too long gets 422, and is not cut.
 //   - Requests take effect after a second, in order. CreateLag lets a close overtake its create.
 //   - An alias may contain a slash, written as %2F.

@@ -26,9 +26,10 @@ const (
 // jiraRequestsPerMinute is an assumption, because the real limit depends on the customer's plan.
 const jiraRequestsPerMinute = 120
 
-// Jira simulates an API integration of Jira Service Management, which creates and closes alerts. It
-// responds with 202 and processes the request later, so a client never learns that processing
-// failed. In Received, ExternalID is the alias, and Target distinguishes a close from a create.
+// Jira simulates the API integrations of a site of Jira Service Management, which create, acknowledge
+// and close alerts. All teams share the aliases and the rate limit. It responds with 202 and processes
+// the request later, so a client never learns that processing failed. In Received, ExternalID is the
+// alias, and Target distinguishes the other requests from a create.
 // Jira is safe for concurrent use.
 type Jira struct {
 	*Receiver
@@ -74,7 +75,7 @@ func (j *Jira) checkAccess(r *http.Request) (int, string) {
 	switch {
 	case hasScheme && !jiraKeyFormat.MatchString(key):
 		return http.StatusUnprocessableEntity, "The key has the wrong format"
-	case !hasScheme, key != j.acceptedKey():
+	case !hasScheme, !j.acceptsKey(key):
 		return http.StatusUnauthorized, "Authentication failed"
 	case postsOtherThanJSON(r):
 		return http.StatusUnsupportedMediaType, "The content type is not supported"
@@ -84,10 +85,10 @@ func (j *Jira) checkAccess(r *http.Request) (int, string) {
 	return 0, ""
 }
 
-func (j *Jira) acceptedKey() string {
+func (j *Jira) acceptsKey(key string) bool {
 	j.stateMu.Lock()
 	defer j.stateMu.Unlock()
-	return cmp.Or(j.setup.Key, JiraKey)
+	return key == JiraKey || slices.Contains(j.setup.OtherKeys, key)
 }
 
 func (j *Jira) scan(body []byte) ([]scannedEvent, error) {
@@ -141,10 +142,10 @@ type JiraFields struct {
 	Details     map[string]string `json:"details"`
 }
 
-// jiraRequest is a valid create or close.
+// jiraRequest is a valid request.
 type jiraRequest struct {
-	isClose    bool
-	identifier string // of the alert to close
+	action     string // "close" or "acknowledge"; empty for a create
+	identifier string // of the action's alert
 	byAlias    bool   // the identifier is an alias, and not one of Jira's ids
 	fields     JiraFields
 }
@@ -155,7 +156,7 @@ func parseJiraRequest(target *url.URL, body []byte) (jiraRequest, error) {
 	if target.EscapedPath() == JiraPath {
 		return parseJiraCreate(body)
 	}
-	return parseJiraClose(target, body)
+	return parseJiraAction(target, body)
 }
 
 func parseJiraCreate(body []byte) (jiraRequest, error) {
@@ -180,10 +181,10 @@ func parseJiraCreate(body []byte) (jiraRequest, error) {
 	return jiraRequest{fields: fields}, fields.checkLimits()
 }
 
-var jiraClosePath = regexp.MustCompile(`^` + JiraPath + `/([^/]+)/close$`)
+var jiraActionPath = regexp.MustCompile(`^` + JiraPath + `/([^/]+)/(close|acknowledge)$`)
 
-func parseJiraClose(target *url.URL, body []byte) (jiraRequest, error) {
-	match := jiraClosePath.FindStringSubmatch(target.EscapedPath())
+func parseJiraAction(target *url.URL, body []byte) (jiraRequest, error) {
+	match := jiraActionPath.FindStringSubmatch(target.EscapedPath())
 	if match == nil {
 		return jiraRequest{}, &rejection{status: http.StatusNotFound, message: "No such path"}
 	}
@@ -205,7 +206,7 @@ func parseJiraClose(target *url.URL, body []byte) (jiraRequest, error) {
 		return jiraRequest{}, rejectJiraField("body", err.Error())
 	}
 	request := jiraRequest{
-		isClose:    true,
+		action:     match[2],
 		identifier: identifier,
 		byAlias:    identifierType == "alias",
 		fields:     JiraFields{Source: known.Source, User: known.User, Note: known.Note},

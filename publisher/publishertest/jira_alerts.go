@@ -25,7 +25,7 @@ type JiraAlert struct {
 // JiraFailure is a request that got 202 and then had no effect.
 type JiraFailure struct {
 	Alias  string
-	Close  bool   // false for a create
+	Close  bool   // false for another request
 	Reason string // JiraNoOpenAlert or JiraDisabled
 }
 
@@ -37,8 +37,8 @@ const (
 
 // JiraSetup configures how requests are accepted and processed.
 type JiraSetup struct {
-	Key   string        // the only API key that is accepted; empty means JiraKey
-	Delay time.Duration // between the response and the effect; 0 means JiraDelay
+	OtherKeys []string      // of other teams, which are accepted besides JiraKey
+	Delay     time.Duration // between the response and the effect; 0 means JiraDelay
 	// CreateLag delays creates further, so that a close can overtake its create. Jira's API
 	// reference promises no order.
 	CreateLag time.Duration
@@ -125,7 +125,7 @@ func (j *Jira) enqueueReceived() {
 		request, _ := parseJiraRequest(target, event.Body)
 
 		delay := cmp.Or(j.setup.Delay, JiraDelay)
-		if !request.isClose {
+		if request.action == "" {
 			delay += j.setup.CreateLag
 		}
 		j.queue = append(j.queue, jiraJob{jiraRequest: request, due: event.At.Add(delay)})
@@ -138,21 +138,20 @@ func (j *Jira) process(job jiraJob) {
 	switch {
 	case j.setup.Disabled:
 		j.recordFailure(job, JiraDisabled)
-	case !job.isClose:
+	case job.action == "":
 		j.createAlert(job)
-	case !job.byAlias:
-		// A client of this simulator never learns Jira's own ids, so no alert has the identifier.
+	case !job.byAlias, j.open[job.identifier] == nil: // a client of this simulator never learns Jira's own ids
 		j.recordFailure(job, JiraNoOpenAlert)
+	case job.action == "acknowledge":
+		j.open[job.identifier].AcknowledgedBy = job.fields.Source
 	default:
-		if closed := j.closeAlert(job.identifier, ""); !closed {
-			j.recordFailure(job, JiraNoOpenAlert)
-		}
+		j.closeAlert(job.identifier, "")
 	}
 }
 
 func (j *Jira) recordFailure(job jiraJob, reason string) {
 	alias := cmp.Or(job.identifier, job.fields.Alias)
-	j.failures = append(j.failures, JiraFailure{Alias: alias, Close: job.isClose, Reason: reason})
+	j.failures = append(j.failures, JiraFailure{Alias: alias, Close: job.action == "close", Reason: reason})
 }
 
 var htmlTag = regexp.MustCompile(`</?[A-Za-z][^>]*>`)

@@ -31,11 +31,12 @@ var Type = publisher.Type{
 	URLLabel: "instance URL",
 	Keys: append([]publisher.Key{apiKey, publisher.Username, publisher.Password, publisher.ClientCertFile},
 		publisher.OAuthKeys...),
-	UsualSecret: apiKey.Name,
-	Reminds:     true,
-	Open:        func(e publisher.Entry) publisher.Kind { return withLogon(e, Kind{Key: e.Text(apiKey)}) },
-	Check:       check,
-	SyncBack:    &publisher.SyncBack{APIURL: func(origin string) string { return origin }, Open: openTable},
+	UsualSecret:  apiKey.Name,
+	Reminds:      true,
+	Open:         func(e publisher.Entry) publisher.Kind { return withLogon(e, Kind{Key: e.Text(apiKey)}) },
+	Check:        check,
+	SharesAlerts: true,
+	SyncBack:     &publisher.SyncBack{APIURL: func(origin string) string { return origin }, Open: openTable},
 }
 
 func openTable(e publisher.Entry) (publisher.Kind, syncback.Source) {

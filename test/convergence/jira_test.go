@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 
 	"scomconnector/publisher/publishertest"
@@ -59,12 +60,46 @@ func decodeJiraRequest(target *url.URL, body []byte) ([]event, error) {
 		return nil, err
 	}
 
-	e := event{key: request.Alias, modified: parseMicros(request.Details["modified"]), text: request.Description}
-	if path, closes := strings.CutSuffix(target.Path, "/close"); closes {
-		e.key = strings.TrimPrefix(path, publishertest.JiraPath+"/")
-		e.closes = true
+	e := event{alias: request.Alias, modified: parseMicros(request.Details["modified"]), text: request.Description}
+	if path, isAction := strings.CutPrefix(target.Path, publishertest.JiraPath+"/"); isAction {
+		path, e.closes = strings.CutSuffix(path, "/close")
+		e.alias, e.needsOpen = strings.CutSuffix(path, "/acknowledge")
 	}
+	e.key = jiraAliasSuffix.ReplaceAllString(e.alias, "")
 	return []event{e}, nil
+}
+
+// jiraAliasSuffix matches the team's mark and the severity, which follow the signature.
+var jiraAliasSuffix = regexp.MustCompile(`::[0-9a-f]{8}(::critical)?$`)
+
+// portKey is a key at one port of a receiver.
+type portKey struct {
+	port int
+	key  string
+}
+
+// applyToAlias tracks the aliases that are open for the event's key, and reports whether the event is
+// news for that key: an alert counts as closed only once all its aliases are. r.mu is held.
+func (r *receiver) applyToAlias(e event) bool {
+	at := portKey{port: r.ports.active, key: e.key}
+	if !r.open[e.key] {
+		r.aliases[at] = map[string]bool{}
+	}
+	open := r.aliases[at]
+	switch {
+	case e.needsOpen:
+		return open[e.alias]
+	case !e.closes:
+		open[e.alias] = true
+		return true
+	case len(open) > 0:
+		delete(open, e.alias)
+		return len(open) == 0
+	}
+	// Of the closes for an alert that is not open, the one for the bare signature stands for all.
+	earlier := r.stored[e.key]
+	followsItsClose := len(earlier) > 0 && earlier[len(earlier)-1].closes && earlier[len(earlier)-1].modified.Equal(e.modified)
+	return e.alias == e.key && (r.dialect == jiraWebhook || !followsItsClose)
 }
 
 // addJiraKeys gives an entry the addresses of the receiver on this host and port.

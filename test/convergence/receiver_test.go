@@ -18,6 +18,7 @@ import (
 // event is what a receiver understands of one event.
 type event struct {
 	key      string // by which the receiver merges
+	alias    string // at Jira, where one key has several
 	closes   bool
 	modified time.Time // SCOM's LastModified, which identifies the version
 	title    string    // empty unless a history of storms reads it
@@ -91,15 +92,16 @@ type receiver struct {
 	inWindow     bool // of maintenance
 	checksCloses bool // the firewall also refuses closes
 	labelSets    labelSets
-	nextSlot     time.Time          // of the rate limit
-	deniedCloses map[string]bool    // by key: its close got a wrong 404
-	searched     map[string]bool    // by key: event.searched of its next event
-	accepted     int                // requests
-	denials      map[string][]int   // by key: accepted, at each wrong 404 to its close. Only different values are kept
-	names        map[string]string  // of SCOM's alerts, by key
-	stored       map[string][]event // by key, in order of arrival
-	arrivals     []event            // of all keys, in order
-	open         map[string]bool    // by key
+	nextSlot     time.Time                   // of the rate limit
+	deniedCloses map[string]bool             // by key: its close got a wrong 404
+	searched     map[string]bool             // by key: event.searched of its next event
+	accepted     int                         // requests
+	denials      map[string][]int            // by key: accepted, at each wrong 404 to its close. Only different values are kept
+	names        map[string]string           // of SCOM's alerts, by key
+	stored       map[string][]event          // by key, in order of arrival
+	arrivals     []event                     // of all keys, in order
+	open         map[string]bool             // by key
+	aliases      map[portKey]map[string]bool // see applyToAlias
 	ports        ports
 }
 
@@ -108,6 +110,7 @@ func (s *site) newReceiver(host string, d *dialect) *receiver {
 		dialect: d, host: host, journal: &s.journal, pages: &s.pages, usual: healthy, fault: healthy, firewall: s.oneIn(2),
 		deniedCloses: map[string]bool{}, denials: map[string][]int{}, searched: map[string]bool{},
 		names: map[string]string{}, stored: map[string][]event{}, open: map[string]bool{},
+		aliases: map[portKey]map[string]bool{},
 	}
 	r.server = &http.Server{Handler: http.HandlerFunc(r.guarded)}
 	go r.server.Serve(s.listen(host + ":80"))
@@ -205,7 +208,9 @@ func (r *receiver) answer(method string, target *url.URL, body []byte) (status i
 		}
 	}
 	for _, e := range events {
-		r.store(e)
+		if e.alias == "" || r.applyToAlias(e) {
+			r.store(e)
+		}
 	}
 	if r.accepted++; r.dialect == alertmanager {
 		return r.toAlertmanager(method, body)

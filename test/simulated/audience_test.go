@@ -3,6 +3,8 @@ package simulated
 import (
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -36,7 +38,11 @@ func atEachEntry(t *testing.T, entries []recipe, f func(v *vendorSite)) {
 func (v *vendorSite) wantEvents(after string, want int) {
 	v.t.Helper()
 	v.pass(time.Minute)
-	if got := len(v.server.Received()); got != want {
+	// Jira gets a close for each possible alias. Only the one for the bare signature counts here.
+	isFurtherClose := func(e publishertest.Event) bool {
+		return strings.Contains(e.Target, "/close") && strings.Count(e.Target, "::") > 1
+	}
+	if got := len(slices.DeleteFunc(v.server.Received(), isFurtherClose)); got != want {
 		v.t.Fatalf("after %s: got %d events, want %d", after, got, want)
 	}
 }

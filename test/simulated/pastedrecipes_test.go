@@ -69,7 +69,7 @@ func (v *vendorSite) wantLastToEnd(id string) {
 	v.t.Helper()
 	if v.jira != nil {
 		for _, a := range v.jira.OpenAlerts() {
-			if strings.HasSuffix(a.Alias, id) {
+			if strings.Contains(a.Alias, id) {
 				v.t.Errorf("got %+v, want it closed", a)
 			}
 		}
@@ -155,7 +155,6 @@ func TestATypeClosesAVanishedAlertThatItsWebhookHasSent_Slow(t *testing.T) {
 
 func TestAnotherTopicOrJiraKeyGetsTheOpenAlerts_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
-	const otherJiraKey = "5107a7ed-0000-4000-8000-000000000002"
 	edits := map[string][]string{"jira": {"file:jira-key", "file:other"}, "ntfy": {`"Topic":"plain:(hidden)"`, `"Topic":"other"`}}
 	atEach(t, pagingTypes, site{}, func(v *vendorSite, name string) {
 		v.group.Raise(diskFull)
@@ -167,12 +166,15 @@ func TestAnotherTopicOrJiraKeyGetsTheOpenAlerts_Slow(t *testing.T) {
 			v.t.Errorf("the preview shows the move %q, want one open alert", got)
 		}
 		if v.jira != nil {
-			v.jira.Configure(publishertest.JiraSetup{Key: otherJiraKey})
+			v.jira.Configure(publishertest.JiraSetup{OtherKeys: []string{otherJiraKey}})
 		} else {
 			v.ntfy.SetToken(ntfyToken, "other")
 		}
 		v.change("primary", edits[name]...)
 		v.wantEvents("the change", 2)
+		if got := v.pages(); got != 2 {
+			v.t.Errorf("got %d pages, want one for each team", got)
+		}
 		if v.ntfy != nil && v.ntfy.Notifications()[1].Topic != "other" {
 			v.t.Errorf("got %+v, want the second at the other topic", v.ntfy.Notifications())
 		}

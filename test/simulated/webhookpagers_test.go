@@ -27,7 +27,7 @@ func (v *vendorSite) expectOpenInJira(when string, limit time.Duration, ids ...s
 	v.await(when+", Jira has exactly the open alerts", limit, func() bool {
 		var open []string
 		for _, a := range v.jira.OpenAlerts() {
-			open = append(open, strings.TrimPrefix(a.Alias, "CONTOSO-MG::"))
+			open = append(open, strings.Split(a.Alias, "::")[1])
 		}
 		slices.Sort(open)
 		return slices.Equal(open, want) && v.jira.Pending() == 0
