@@ -40,7 +40,6 @@ func (v *vendorSite) wantInJira(after string, want ...string) {
 
 func TestEachJiraTeamGetsItsOwnAlertsAndAlarms(t *testing.T) {
 	testmain.SkipUnlessReal(t)
-	t.Parallel()
 	withRecipe(t, printedRecipe(t, "jira"), site{settings: `"OutageAlertAfter": 30, "MinPollCycleTime": 10,`}, func(v *vendorSite) {
 		v.jira.Configure(publishertest.JiraSetup{OtherKeys: []string{otherJiraKey}})
 		rig.WriteSecret(v.t, v.folder("primary"), "erp-key", otherJiraKey)
@@ -63,7 +62,6 @@ func TestEachJiraTeamGetsItsOwnAlertsAndAlarms(t *testing.T) {
 
 func TestARisePagesAtJiraAndAnAcknowledgementSilencesIt_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
-	t.Parallel()
 	r := printedRecipe(t, "jira")
 	r["Filter"] = "severity != 'Information'"
 	r["Changes"] = "state"
@@ -71,7 +69,7 @@ func TestARisePagesAtJiraAndAnAcknowledgementSilencesIt_Slow(t *testing.T) {
 	withRecipe(t, r, site{settings: `"MinPollCycleTime": 10,`}, func(v *vendorSite) {
 		id := v.warning("Disk full")
 		v.wantInJira("the raise", "P3")
-		v.group.SetState(id, alert.StateAcknowledged, onCall)
+		v.group.SetState(id, int(alert.StateAcknowledged), onCall)
 		v.wantInJira("the acknowledgement", "P3 acknowledged")
 		v.escalate(id)
 		v.wantInJira("the rise", "P3 closed", "P1")
