@@ -127,16 +127,18 @@ func (w *differ) compareValues(path, name string, old, new *hujson.Value) {
 // compareLists compares two lists element by element. It pairs elements that have the same
 // identity, and then the remaining elements that have the same index.
 func (w *differ) compareLists(path, name string, oldElements, newElements []*hujson.Value) {
-	oldIndexOf := make([]int, len(newElements))
+	unpaired := map[string]int{} // the index of the first old element with each identity
+	for j, o := range slices.Backward(oldElements) {
+		unpaired[elementIdentity(name, o)] = j
+	}
+	oldIndexOf := slices.Repeat([]int{-1}, len(newElements))
 	paired := make([]bool, len(oldElements))
 	for i, n := range newElements {
-		oldIndexOf[i] = slices.IndexFunc(oldElements, func(o *hujson.Value) bool {
-			return elementIdentity(name, o) == elementIdentity(name, n)
-		})
-		if j := oldIndexOf[i]; j >= 0 && paired[j] {
-			oldIndexOf[i] = -1
-		} else if j >= 0 {
+		identity := elementIdentity(name, n)
+		if j, found := unpaired[identity]; found {
+			oldIndexOf[i] = j
 			paired[j] = true
+			delete(unpaired, identity)
 		}
 	}
 

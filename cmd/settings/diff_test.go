@@ -123,3 +123,17 @@ func TestAChangeOfASharedKeyNamesTheDestinationsWithTheirOwn(t *testing.T) {
 		}
 	}
 }
+
+func TestTheWorkOfADiffGrowsInProportionToAList(t *testing.T) {
+	const hosts = 500
+	var list strings.Builder
+	for i := range hosts {
+		fmt.Fprintf(&list, `"web%d",`, i)
+	}
+	old := `{"Destinations": [{"Name": "web", "Computers": [` + list.String() + `]}]}`
+	text := strings.Replace(old, "web7", "sql7", 1)
+
+	if allocations := testing.AllocsPerRun(1, func() { countChanges([]byte(old), []byte(text)) }); allocations > 200*hosts {
+		t.Errorf("got %.0f allocations for %d hosts", allocations, hosts)
+	}
+}
