@@ -318,7 +318,8 @@ func TestApplyingSettings(t *testing.T) {
 	}
 	refusal(t, "from nothing", put(h, "{}", func(r *http.Request) { r.URL.RawQuery = "from=0" }), 400, "from must be")
 	refusal(t, "too long", put(h, strings.Repeat(" ", maxSettingsBytes+1)), 413, "too large")
-	refusal(t, "too long and not saying so", put(h, strings.Repeat(" ", maxSettingsBytes+1), func(r *http.Request) { r.ContentLength = -1 }), 413, "too large")
+	withoutLength := func(r *http.Request) { r.ContentLength = -1 }
+	refusal(t, "too long and not saying so", put(h, strings.Repeat(" ", maxSettingsBytes+1), withoutLength), 413, "too large")
 	if n.settings.took != took {
 		t.Error("a request that was refused was taken")
 	}
