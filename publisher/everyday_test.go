@@ -91,7 +91,7 @@ var messageTypes = func() map[string]messageType {
 	all := map[string]messageType{"slack-workflow": {shape: chat.Shape, composer: slack.Workflow}}
 	for _, typ := range types.All {
 		values := map[string]publisher.Value{publisher.RoutingKey.Name: {Text: "KEY"}}
-		composer, _ := typ.Open(publisher.Entry{URL: typ.DefaultURL, Values: values}).(publisher.Composer)
+		composer, _ := typ.Open(publisher.Entry{URL: typ.DefaultURL, Values: values, Receiver: "1a2b3c4d"}).(publisher.Composer)
 		all[typ.Name] = messageType{shape: typ.Shape, composer: composer}
 	}
 	delete(all, webhook.Name)

@@ -110,8 +110,10 @@ type Entry struct {
 	// pipeline of SCOM's events.
 	GetsAlerts, GetsEvents, ForEvents bool
 	SyncsBack                         bool
-	// Siblings are the names of the other entries of this type. They are set only for Type.Open.
-	Siblings []string
+
+	// These two are set only for Type.Open.
+	Siblings []string // the names of the other entries of this type
+	Receiver string   // a checksum of the address, and of the keys that select an account there
 
 	Values map[string]Value // of the type's Keys, by name
 }

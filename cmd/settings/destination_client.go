@@ -13,8 +13,9 @@ import (
 )
 
 // publisherConfig completes cfg for a destination that is not a LAM, with all secrets resolved.
-func (e *DestinationEntry) publisherConfig(cfg publisher.Config, stream string, all []DestinationEntry) (publisher.Config, error) {
-	entry, err := e.resolved(stream, false)
+func (d Destination) publisherConfig(cfg publisher.Config, all []DestinationEntry) (publisher.Config, error) {
+	e := d.entry
+	entry, err := e.resolved(d.Stream, false)
 	if err != nil {
 		return cfg, err
 	}
@@ -46,6 +47,7 @@ func (e *DestinationEntry) publisherConfig(cfg publisher.Config, stream string, 
 			entry.Siblings = append(entry.Siblings, other.Name)
 		}
 	}
+	entry.Receiver = d.ReceiverChecksums()
 	cfg.Kind = t.Open(entry)
 	cfg.Endpoints = []publisher.EndpointConfig{endpoint}
 	cfg.SecretKeys = secretTexts(t, entry)

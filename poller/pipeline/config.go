@@ -87,6 +87,9 @@ type Config struct {
 	RemindInterval    time.Duration
 	SyncsAcknowledged bool
 
+	// FormerReceivers are the checksums of the destination's last addresses or keys before the present one.
+	FormerReceivers []string
+
 	// SummariseAfter is summary.Config.Limit.
 	SummariseAfter int
 

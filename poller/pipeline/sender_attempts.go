@@ -43,6 +43,9 @@ func (s *sender) prepareEvent(e *alert.Event) (mark ledger.Last, needed bool) {
 	if policy.TracksSeverity() {
 		known = s.pipeline.withParked(known)
 	}
+	if known.Last.Delivery == ledger.Moved {
+		e.FormerReceivers = s.pipeline.cfg.FormerReceivers
+	}
 	return policy.PreparePost(e, known)
 }
 

@@ -174,7 +174,7 @@ func (s *sender) encodeSelfEvents(now time.Time, events []alert.SelfEvent) ([]al
 			return true
 		}
 		isClear := event.Class == alarms.ClassConnector && event.Severity == alarms.SeverityClear
-		batch = append(batch, alert.Event{Kind: event.Kind, Body: body, Precaution: isClear})
+		batch = append(batch, alert.Event{Kind: event.Kind, Body: body, Precaution: isClear, FormerReceivers: s.pipeline.cfg.FormerReceivers})
 		return false
 	})
 	return events, batch

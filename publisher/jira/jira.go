@@ -46,17 +46,17 @@ var Type = publisher.Type{
 
 // kind is the publisher.Kind for one API integration.
 type kind struct {
-	key  string // the value of the header Authorization
-	mark string // see teamMark
+	key      string // the value of the header Authorization
+	receiver string // see Entry.Receiver
 }
 
 func open(e publisher.Entry) publisher.Kind {
-	return kind{key: e.Text(apiKey), mark: teamMark(e.Text(apiKey))}
+	return kind{key: e.Text(apiKey), receiver: e.Receiver}
 }
 
 func preview(e alert.Event) publisher.Message {
 	e.Pages = true
-	return publisher.Message{JSON: kind{mark: "::TEAM"}.Compose([]alert.Event{e})[0].Body}
+	return publisher.Message{JSON: kind{receiver: "TEAM"}.Compose([]alert.Event{e})[0].Body}
 }
 
 // RequestFormat implements publisher.Kind.
@@ -72,7 +72,7 @@ func (k kind) RequestFormat() publisher.RequestFormat {
 // Open implements publisher.Kind.
 func (k kind) Open(cfg publisher.SessionConfig) (publisher.Session, error) {
 	publisher.SetDefaultPath(cfg.URL, alertsPath)
-	return publisher.NewSession(classify, map[string]string{"Authorization": k.key}), nil
+	return session{publisher.NewSession(classify, map[string]string{"Authorization": k.key})}, nil
 }
 
 // malformedKey matches a message that has the same status as the rejection of an invalid alert.

@@ -17,28 +17,42 @@ func TestTheRequestsOfAnEvent(t *testing.T) {
 	acknowledged := alert.Version{State: alert.StateAcknowledged}
 	for name, c := range map[string]struct {
 		event alert.Event
-		want  string
+		want  string // without the signature, for which - stands
 	}{
-		"a Warning":  {alert.Event{Facts: warning, Pages: true}, "create a%2Fb::T"},
-		"a Critical": {alert.Event{Facts: critical, Pages: true}, "create a%2Fb::T::critical"},
-		"an alarm":   {alert.Event{Kind: "scom-outage"}, "create a%2Fb::T::critical"},
-		"a reminder": {alert.Event{Facts: critical, IsUpdate: true, Pages: true}, "create a%2Fb::T::critical"},
-		"a rise":     {alert.Event{Facts: critical, IsUpdate: true, Pages: true, Escalated: true}, "create a%2Fb::T::critical, close a%2Fb::T"},
-		"a fall":     {alert.Event{Facts: warning, IsUpdate: true}, ""},
-		"a close":    {alert.Event{Facts: warning, Version: closed}, "close a%2Fb::T, close a%2Fb::T::critical, close a%2Fb"},
-		"a clear":    {alert.Event{Kind: "scom-outage", Precaution: true}, "close a%2Fb::T::critical, close a%2Fb::T, close a%2Fb"},
-		"a test":     {alert.Event{Facts: warning, Kind: publisher.KindTest}, "close a%2Fb::T"},
+		"a Warning":  {alert.Event{Facts: warning, Pages: true}, "create T::warning"},
+		"an alarm":   {alert.Event{Kind: "scom-outage"}, "create T::critical"},
+		"a reminder": {alert.Event{Facts: critical, IsUpdate: true, Pages: true}, "create T::critical"},
+		"a rise": {
+			alert.Event{Facts: critical, PreviousSeverity: alert.Warning, IsUpdate: true, Pages: true, Escalated: true},
+			"create T::critical, close T::warning",
+		},
+		"a lesser rise": {
+			alert.Event{Facts: warning, PreviousSeverity: alert.Information, IsUpdate: true, Pages: true, Escalated: true},
+			"create T::warning, close T::info",
+		},
+		"a fall":  {alert.Event{Facts: warning, IsUpdate: true}, ""},
+		"a close": {alert.Event{Facts: warning, PreviousSeverity: alert.Warning, Version: closed}, "close T::warning, close T::critical, close -"},
+		"a close of an unknown alert": {
+			alert.Event{Facts: warning, Version: closed},
+			"close T::warning, close T::critical, close T::info, close -",
+		},
+		"a new key": {
+			alert.Event{Facts: critical, PreviousSeverity: alert.Error, FormerReceivers: []string{"F"}},
+			"create T::critical, close F::warning, close F::critical",
+		},
+		"a clear": {alert.Event{Kind: "scom-outage", Precaution: true}, "close T::warning, close T::critical, close -"},
+		"a test":  {alert.Event{Facts: warning, Kind: publisher.KindTest}, "close T::warning"},
 		"an acknowledgement": {
-			alert.Event{Facts: warning, Version: acknowledged, IsUpdate: true},
-			"acknowledge a%2Fb::T, acknowledge a%2Fb::T::critical, acknowledge a%2Fb",
+			alert.Event{Facts: warning, PreviousSeverity: alert.Warning, Version: acknowledged, IsUpdate: true},
+			"acknowledge T::warning, acknowledge T::critical, acknowledge -",
 		},
 		"a fall while acknowledged": {alert.Event{Facts: warning, Version: acknowledged, PreviousState: acknowledged.State, IsUpdate: true}, ""},
-		"opened as acknowledged":    {alert.Event{Facts: warning, Version: acknowledged, Pages: true}, "create a%2Fb::T"},
-		"resent as acknowledged":    {alert.Event{Facts: warning, Version: acknowledged}, "create a%2Fb::T, acknowledge a%2Fb::T"},
+		"opened as acknowledged":    {alert.Event{Facts: warning, Version: acknowledged, Pages: true}, "create T::warning"},
+		"resent as acknowledged":    {alert.Event{Facts: warning, Version: acknowledged}, "create T::warning, acknowledge T::warning"},
 	} {
 		c.event.Body = []byte(`{"alias":"a/b","priority":"P1"}`)
 		var got []string
-		for _, request := range (kind{mark: "::T"}).Compose([]alert.Event{c.event}) {
+		for _, request := range (kind{receiver: "T"}).Compose([]alert.Event{c.event}) {
 			if path := strings.Split(strings.TrimSuffix(request.Subpath, "?identifierType=alias"), "/"); len(path) == 3 {
 				got = append(got, path[2]+" "+path[1])
 				continue
@@ -49,16 +63,9 @@ func TestTheRequestsOfAnEvent(t *testing.T) {
 			}
 			got = append(got, "create "+url.PathEscape(created.Alias))
 		}
-		if text := strings.Join(got, ", "); text != c.want {
+		if text := strings.NewReplacer("a%2Fb::", "", "a%2Fb", "-").Replace(strings.Join(got, ", ")); text != c.want {
 			t.Errorf("%s: got %q, want %q", name, text, c.want)
 		}
-	}
-}
-
-// Another mark would leave the open alerts open for ever.
-func TestATeamsMarkNeverChanges(t *testing.T) {
-	if got := teamMark("GenieKey 5107a7ed-0000-4000-8000-00000000c0de"); got != "::a69062cf" {
-		t.Errorf("got %s", got)
 	}
 }
 

@@ -69,8 +69,8 @@ func decodeJiraRequest(target *url.URL, body []byte) ([]event, error) {
 	return []event{e}, nil
 }
 
-// jiraAliasSuffix matches the team's mark and the severity, which follow the signature.
-var jiraAliasSuffix = regexp.MustCompile(`::[0-9a-f]{8}(::critical)?$`)
+// jiraAliasSuffix matches the receiver's checksum and the severity, which follow the signature.
+var jiraAliasSuffix = regexp.MustCompile(`::[0-9a-f]{8}::(info|warning|critical)$`)
 
 // portKey is a key at one port of a receiver.
 type portKey struct {

@@ -60,14 +60,41 @@ func TestEachJiraTeamGetsItsOwnAlertsAndAlarms(t *testing.T) {
 	})
 }
 
+// The new key may be another team's, so the open alert pages again.
+func TestANewKeyLeavesNoAlertOpenAtJira_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	withRecipe(t, printedRecipe(t, "jira"), site{settings: `"MinPollCycleTime": 10,`}, func(v *vendorSite) {
+		first := v.group.Raise(diskFull)
+		second := v.group.Raise(diskFull)
+		v.wantInJira("the raises", "P1", "P1")
+
+		v.jira.Configure(publishertest.JiraSetup{OtherKeys: []string{otherJiraKey}})
+		rig.WriteSecret(v.t, v.folder("primary"), "jira-key", "5107a7ed-0000-4000-8000-00000000dead")
+		v.pass(time.Minute)
+		v.closeInSCOM(first)
+		v.wantInJira("a mistyped key", "P1", "P1")
+
+		v.stop("primary")
+		rig.WriteSecret(v.t, v.folder("primary"), "jira-key", otherJiraKey)
+		v.start("primary")
+		v.wantInJira("the right key", "P1 closed", "P1 closed", "P1")
+		v.closeInSCOM(second)
+		v.wantInJira("the last close", "P1 closed", "P1 closed", "P1 closed")
+	})
+}
+
 func TestARisePagesAtJiraAndAnAcknowledgementSilencesIt_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	r := printedRecipe(t, "jira")
 	r["Filter"] = "severity != 'Information'"
 	r["Changes"] = "state"
+	r["RemindMinutes"] = 1
 	r["Url"] = "https://api.atlassian.com/jsm/ops/integration/" // as Atlassian publishes it
 	withRecipe(t, r, site{settings: `"MinPollCycleTime": 10,`}, func(v *vendorSite) {
-		id := v.warning("Disk full")
+		monitor := diskFull
+		monitor.IsMonitorAlert = true
+		monitor.Severity = scomtest.Warning
+		id := v.group.Raise(monitor)
 		v.wantInJira("the raise", "P3")
 		v.group.SetState(id, int(alert.StateAcknowledged), onCall)
 		v.wantInJira("the acknowledgement", "P3 acknowledged")
@@ -75,9 +102,10 @@ func TestARisePagesAtJiraAndAnAcknowledgementSilencesIt_Slow(t *testing.T) {
 		v.wantInJira("the rise", "P3 closed", "P1")
 
 		v.group.Update(id, "System", func(a *scomtest.Alert) { a.Severity = scomtest.Warning })
-		v.wantInJira("a fall", "P3 closed", "P1")
-		v.crashAndStart("primary")
+		v.pass(2 * time.Minute)
+		v.wantInJira("a fall and reminders", "P3 closed", "P1")
 		v.closeInSCOM(id)
+		v.crashAndStart("primary")
 		v.wantInJira("the close", "P3 closed", "P1 closed")
 	})
 }

@@ -34,20 +34,40 @@ func (s *supervisor) resendAfterMove(ctx context.Context, w *worker) error {
 		}
 		s.ChangeLog.Info("the new address or key is sent the open alerts", "pipeline", w.name, "alerts", count)
 	}
+	for _, checksum := range formerReceivers(earlier, w.spec) {
+		present += " " + formerMark + checksum
+	}
 	return s.setFlags(ctx, s.term.Propose, w.name, func(f *ledger.Flags) { f.Receivers = []string{present} })
 }
+
+// formerMark begins a stored checksum that no longer counts as the receiver's.
+const formerMark = "former:"
+
+// formerReceivers returns a pager's last two receivers before its present one, newest first. A key may
+// have been mistyped in between.
+func formerReceivers(stored []string, spec *pipelineSpec) (checksums []string) {
+	for field := range strings.FieldsSeq(strings.Join(stored, " ")) {
+		checksum := strings.TrimPrefix(field, formerMark)
+		isFormer := checksum != spec.receiver && !strings.HasPrefix(checksum, webhookMark)
+		if isFormer && len(checksums) < 2 && spec.destination.LifeCycle().IsPager() {
+			checksums = append(checksums, checksum)
+		}
+	}
+	return checksums
+}
+
+const webhookMark = "webhook:"
 
 // checksumsAcrossTypes returns the checksums to store, and a text that contains every stored checksum
 // of the same receiver. A receiver stays if its Type is changed from webhook, or back. So another type
 // also stores its webhook's checksum, with a mark that only a webhook matches: a new topic does not
 // change that checksum, and must still count as a move.
 func checksumsAcrossTypes(spec *pipelineSpec) (stored, known string) {
-	const mark = "webhook:"
 	asWebhook := spec.destination.WebhookChecksum()
 	if asWebhook == "" || asWebhook == spec.receiver {
-		return spec.receiver, mark + spec.receiver
+		return spec.receiver, webhookMark + spec.receiver
 	}
-	return spec.receiver + " " + mark + asWebhook, spec.receiver + " " + asWebhook
+	return spec.receiver + " " + webhookMark + asWebhook, spec.receiver + " " + asWebhook
 }
 
 // receiverAtNodeStart returns the receiver that a pipeline had when this node started, or "". It
