@@ -265,7 +265,7 @@ func (f *firingTracker) list(ctx context.Context) *alert.Outage {
 	return f.dest.Get(ctx, url.Values{"filter": {idLabel + `=~".+"`}}, listTimeout,
 		func(res *http.Response, progress func()) error {
 			f.session.updateClockLead(res.Header)
-			sets, err := readFiring(io.LimitReader(res.Body, maxListBytes), f.session.kind.Siblings, progress)
+			sets, err := f.session.kind.readFiring(io.LimitReader(res.Body, maxListBytes), progress)
 			if err == nil {
 				for id := range f.ended {
 					f.hasIgnoredEnd = f.hasIgnoredEnd || len(sets[id]) > len(f.sets[id])
@@ -277,12 +277,14 @@ func (f *firingTracker) list(ctx context.Context) *alert.Outage {
 		})
 }
 
-// readFiring decodes Alertmanager's list one alert at a time, and calls progress after each. It leaves
-// out the alerts of the siblings.
-func readFiring(r io.Reader, siblings []string, progress func()) (map[string][]labelSet, error) {
+// readFiring decodes Alertmanager's list one alert at a time, and calls progress after each. It returns
+// the destination's own sets. If an alert has none, it returns those that no sibling has posted,
+// because the destination may have had another name.
+func (k Kind) readFiring(r io.Reader, progress func()) (map[string][]labelSet, error) {
 	entry := &io.LimitedReader{R: r, N: maxEntryBytes}
 	dec := json.NewDecoder(entry)
-	sets := map[string][]labelSet{}
+	own := map[string][]labelSet{}
+	unclaimed := map[string][]labelSet{}
 	if first, err := dec.Token(); err != nil || first != json.Delim('[') {
 		return nil, errors.New("the response is not a list")
 	}
@@ -293,11 +295,15 @@ func readFiring(r io.Reader, siblings []string, progress func()) (map[string][]l
 			return nil, fmt.Errorf("read the list: %w", err)
 		}
 		entry.N = maxEntryBytes
-		isOwn := !slices.Contains(siblings, a.Annotations[senderAnnotation])
-		if id := a.Labels[idLabel]; isOwn && id != "" && len(sets) < maxTracked {
-			sets[id] = append(sets[id], newLabelSet(a.Labels))
+		switch id, sender := a.Labels[idLabel], a.Annotations[senderAnnotation]; {
+		case id == "", len(own)+len(unclaimed) >= maxTracked, slices.Contains(k.Siblings, sender):
+		case sender == k.Name:
+			own[id] = append(own[id], newLabelSet(a.Labels))
+		default:
+			unclaimed[id] = append(unclaimed[id], newLabelSet(a.Labels))
 		}
 	}
 	_, err := dec.Token()
-	return sets, err
+	maps.Copy(unclaimed, own)
+	return unclaimed, err
 }

@@ -94,12 +94,14 @@ func TestTwoTeamsAtOneAlertmanagerKeepTheirOwnAlerts_Slow(t *testing.T) {
 		id := w.warning("Offline")
 		am.shows(time.Minute, "Offline warning dba", "Offline warning erp")
 		w.crashAndStart("primary") // each pipeline then lists the firing alerts
-		for range 180 {
+		for second := range 300 {
+			if second == 150 {
+				w.change("primary", `"Name": "erp"`, `"Name": "sap"`)
+			}
 			w.pass(time.Second)
 			am.shows(0, "Offline warning dba", "Offline warning erp")
 		}
 
-		w.change("primary", `"Name": "erp"`, `"Name": "sap", "PreviousName": "erp"`)
 		w.escalate(id)
 		am.shows(time.Minute, "Offline critical dba", "Offline critical erp")
 		w.group.SetState(id, scomtest.Closed, "bob")
