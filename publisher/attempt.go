@@ -84,7 +84,7 @@ func (a *attempt) run(ctx context.Context) {
 	first.failedURLStatus = cmp.Or(first.failedURLStatus, a.options.FailedURLStatus)
 	a.dropOtherProgress()
 	a.decideUnpostableCloses()
-	a.skipUpdates()
+	a.skipUnneeded()
 	a.rejectOversized()
 
 	for _, step := range a.dest.route(time.Now()) {

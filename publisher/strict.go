@@ -24,16 +24,15 @@ func IsClose(e *alert.Event) bool {
 	return e.Precaution || e.IsResolve || isClosedAlert
 }
 
-// skipUpdates marks as unneeded the updates that RequestFormat.Skips selects.
-func (a *attempt) skipUpdates() {
+// skipUnneeded marks as unneeded the superseded closes, and the updates that RequestFormat.Skips selects.
+func (a *attempt) skipUnneeded() {
 	skips := a.dest.format.Skips
-	if skips == SkipsNothing {
-		return
-	}
 	for i := range a.batch {
 		e := &a.batch[i]
-		isSelected := skips == SkipsUpdates || e.PreviousState == e.State
-		if isSelected && e.IsUpdate && !e.Pages && !IsClose(e) {
+		keepsState := skips == SkipsFalls && e.PreviousState == e.State
+		isSelected := skips == SkipsUpdates || keepsState
+		isSkippedUpdate := isSelected && e.IsUpdate && !e.Pages && !IsClose(e)
+		if isSkippedUpdate || e.IsSuperseded {
 			a.results[i] = alert.EventUnneeded
 		}
 	}

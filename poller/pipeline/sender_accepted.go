@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 	"scomconnector/poller/ledger"
 )
 
@@ -17,6 +18,12 @@ import (
 func (s *sender) onChangeAccepted(e *alert.Event, endpoint, receipt string, scomNow, localNow alert.Millis) {
 	s.uncommitted.sent = append(s.uncommitted.sent, s.delivered(e))
 	s.pipeline.firing.onAccepted(e, s.pipeline.encoder)
+	// A webhook may need each close for a record of its own.
+	policy := &s.pipeline.policy
+	keepsNoRecords := policy.HasNoIncidents || policy.Ends == decide.EndsExplained
+	if keepsNoRecords && e.Key != "" && !policy.IsEndState(e.State) {
+		s.retryQueue.SupersedeEnds(e)
+	}
 	s.recordDelivered(e, endpoint, receipt, scomNow, localNow)
 	if scomNow > e.LastModified && s.pipeline.cfg.Stream == StreamAlerts {
 		s.pipeline.metrics.deliveryLag.Observe(delaySince(scomNow, max(e.LastModified, e.DueAt)).Seconds())

@@ -32,7 +32,7 @@ func (s *sender) recordDelivered(e *alert.Event, endpoint, receipt string, scomN
 func (s *sender) recordUnneeded(e *alert.Event, scomNow, localNow alert.Millis) {
 	c := alert.Change{Version: e.Version, Facts: e.Facts, At: localNow, Delay: delaySince(scomNow, e.LastModified)}
 	switch {
-	case !s.pipeline.policy.IsEndState(e.State): // the pager's API has no request for this change
+	case !s.pipeline.policy.IsEndState(e.State), e.IsSuperseded: // the destination needs no request for this change
 		c.Outcome = alert.OutcomeUnchanged
 	case s.pipeline.policy.Ends == decide.EndsNotSent:
 		c.Outcome = alert.OutcomeCloseOmitted

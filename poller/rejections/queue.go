@@ -176,14 +176,24 @@ func (q *RetryQueue) endBefore(e *alert.Event) *entry {
 			break
 		}
 		last := &x.events[len(x.events)-1]
-		ends := last.State == alert.StateClosed || last.IsResolve
 		isBlameless := alert.MeansUnavailable(x.rejection.Status) || x.rejection.Status == http.StatusUnauthorized
-		if ends && x.awaitsRecovery && isBlameless && last.Key == e.Key {
+		if isEnd(last) && x.awaitsRecovery && isBlameless && last.Key == e.Key {
 			return x
 		}
 	}
 	return nil
 }
+
+// SupersedeEnds marks the queued ends of the incident that an accepted event has opened again.
+func (q *RetryQueue) SupersedeEnds(opened *alert.Event) {
+	for _, x := range q.entries {
+		if last := &x.events[len(x.events)-1]; last.Key == opened.Key && x.id != opened.ID && isEnd(last) {
+			last.IsSuperseded = true
+		}
+	}
+}
+
+func isEnd(e *alert.Event) bool { return e.State == alert.StateClosed || e.IsResolve }
 
 // dropReplaced drops the entry's last events if next makes them obsolete. It does so only if the
 // entry is waiting for an outage to end. The caller must then queue next.

@@ -78,6 +78,31 @@ func TestAProbeConfirmsTheRecoveryOnlyFromAnOutageThatItWouldMeet_Slow(t *testin
 	}
 }
 
+// The return does not wait for such a close, which a firewall might forbid for ever.
+func TestARejectedCloseIsLeftOutOnceItsFaultHasReturned_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	for _, status := range []int{http.StatusForbidden, http.StatusInternalServerError} {
+		t.Run(http.StatusText(status), func(t *testing.T) {
+			atEach(t, []string{"ntfy", "slack"}, site{settings: `"MinPollCycleTime": 5,`}, func(v *vendorSite, _ string) {
+				id := v.group.Raise(diskFull)
+				v.pass(20 * time.Second)
+				v.server.SetFaults(publishertest.Faults{Status: status})
+				v.closeInSCOM(id)
+				v.pass(time.Minute)
+				v.server.SetFaults(publishertest.Faults{})
+				returnID := v.group.Raise(diskFull)
+				v.pass(keyPause + time.Minute)
+
+				received := v.server.Received()
+				if last := string(received[len(received)-1].Body); !strings.Contains(last, returnID) {
+					v.t.Errorf("the last message is not the return: %s", last)
+				}
+				v.expectLevel("at the end", v1.OK)
+			})
+		})
+	}
+}
+
 func TestAFaultsCloseNeverFollowsItsReturnWherePeopleReadEnds_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	failsWith := func(faults ...publishertest.Faults) func(v *vendorSite, closeAlert, raiseAgain func()) {
