@@ -20,6 +20,9 @@ var ErrSeveralColumns = errors.New("has several columns that could be the hosts"
 // usualName matches the names that servers have, but no date, address, GUID or SID.
 var usualName = regexp.MustCompile(`^\pL[\pL\pM\d_*-]{0,30}(\.[\pL\pM\d_*.-]*)?$`)
 
+// idOrTime matches the beginning of a GUID, a SID or a date.
+var idOrTime = regexp.MustCompile(`^(\{?[[:xdigit:]]{8}-[[:xdigit:]]{4}-|S-1-|\d+[-/.]\d+[-/.]\d)`)
+
 // chooseColumn returns the heading and the cells of the column that the table is about. Headings
 // cannot decide that: Host is a server in a patch plan, but a hypervisor in a list of virtual machines.
 func chooseColumn(headings row, body Table, known computers) (heading string, cells []string, err error) {
@@ -42,7 +45,7 @@ func chooseColumn(headings row, body Table, known computers) (heading string, ce
 	candidates := []string{heading}
 	for i, otherHeading := range headings.cells {
 		other := body.column(i)
-		if i != best && !mergeNames(cells, other) && isRival(other, cells, known) {
+		if i != best && !mergeNames(cells, other) && isRival(other, cells, i < best, known) {
 			candidates = append(candidates, otherHeading)
 		}
 	}
@@ -55,12 +58,17 @@ func chooseColumn(headings row, body Table, known computers) (heading string, ce
 	return "", nil, fmt.Errorf("%w, %s", ErrSeveralColumns, quotedList(candidates))
 }
 
-// isRival reports whether the table may be about the other column instead of the chosen one.
-func isRival(other, chosen []string, known computers) bool {
-	isNoWord := func(cell string) bool { return usualName.MatchString(cell) && !plainWord.MatchString(cell) }
-	if slices.ContainsFunc(other, known.has) {
+// isRival reports whether the table may be about the other column instead of the chosen one. isEarlier
+// means that the other column is further left.
+func isRival(other, chosen []string, isEarlier bool, known computers) bool {
+	beginsWithListed := func(cell string) bool {
+		word, _, _ := strings.Cut(cell, " ") // as in "web01 (prod)"
+		return known.has(word)
+	}
+	if slices.ContainsFunc(other, beginsWithListed) {
 		return true
 	}
+	isNoWord := func(cell string) bool { return usualName.MatchString(cell) && !plainWord.MatchString(cell) }
 	if !slices.ContainsFunc(chosen, known.has) { // only the spelling is left to judge by
 		isSimilar := 2*countDistinct(other, usualName.MatchString) > countDistinct(chosen, usualName.MatchString)
 		if isSimilar || slices.ContainsFunc(other, isNoWord) {
@@ -68,23 +76,25 @@ func isRival(other, chosen []string, known computers) bool {
 		}
 	}
 
-	// SCOM may list the hypervisors, and none of their virtual machines. The machines' column then
-	// tells more rows apart, or as many by names that look like those of servers.
+	// SCOM may list the hypervisors, and none of their virtual machines. The machines' column then tells
+	// more rows apart. Or it tells as many apart and comes first, as the subject of a list does.
 	var servers, neighbours []string
 	for i, cell := range chosen {
-		if known.has(cell) || isNoWord(cell) {
-			servers = append(servers, cell)
+		if !known.has(cell) && !isNoWord(cell) {
+			continue
+		}
+		servers = append(servers, cell)
+		repeatsServer := strings.Contains(strings.ToLower(other[i]), shortName(cell)) // as a distinguished name does
+		if !repeatsServer && !idOrTime.MatchString(other[i]) {
 			neighbours = append(neighbours, other[i])
 		}
 	}
 	hasLetter := func(cell string) bool { return strings.ContainsFunc(cell, unicode.IsLetter) }
-	serverCount := countDistinct(servers, hasLetter)
-	neighbourCount := countDistinct(neighbours, hasLetter)
-	looksLikeServers := 2*countDistinct(neighbours, isNoWord) >= max(neighbourCount, 1)
-	if looksLikeServers {
-		return neighbourCount >= serverCount
+	surplus := countDistinct(neighbours, hasLetter) - max(countDistinct(servers, hasLetter), 1)
+	if isEarlier {
+		return surplus >= 0
 	}
-	return neighbourCount > serverCount
+	return surplus > 0
 }
 
 // mergeNames reports whether both columns name the same servers, as Name and DNSHostName do. If so,

@@ -1,6 +1,7 @@
 package hostname
 
 import (
+	"errors"
 	"fmt"
 	"runtime"
 	"slices"
@@ -30,7 +31,7 @@ func TestEveryFormOfAListGivesTheSameHosts(t *testing.T) {
 		"one row":           "web01.contoso.com\tdb-02\n",
 		"a heading":         "Rechner\nweb01.contoso.com\ndb-02\n",
 		"a title":           "Patch night, wave 1\n\nHost\nweb01.contoso.com\ndb-02\n",
-		"a table's title":   "January;;\nOwner;Server name;Wave\nann;web01.contoso.com;1\nbob;db-02;2\n",
+		"a table's title":   "January;;\nOwner;Server name;Wave\nann;web01.contoso.com;1\nann;db-02;2\n",
 		"a numbered plan":   "#,Server,Start\n1,web01.contoso.com,2027-01-12T22:00Z\n2,db-02,2027-01-12T23:00Z\n",
 		"signs in cells":    "# , Server\n#1,web01.contoso.com\n#,web03\n#REF!,db-02\n",
 		"sep":               "sep=;\r\nHost;Path\r\nweb01.contoso.com;CN=a,OU=b,DC=c\r\ndb-02;CN=d,OU=e,DC=f\r\n",
@@ -43,6 +44,9 @@ func TestEveryFormOfAListGivesTheSameHosts(t *testing.T) {
 		"WSUS": "Id,FullDomainName,IPAddress,ClientVersion\n" +
 			"d3144ac9-4316-45ce-94b9-f50936219e24,web01.contoso.com,10.0.0.1,10.0.17763.1\n" +
 			"a3144ac9-4316-45ce-94b9-f50936219e25,db-02,10.0.0.2,10.0.20348.1\n",
+		"models and waves": "FullDomainName,Model,Group\nweb01.contoso.com,DL380,Wave1\ndb-02,R740,Wave2\n",
+		"Get-ADComputer": "DistinguishedName,DNSHostName,SID\n" +
+			`"CN=WEB01,DC=contoso",web01.contoso.com,S-1-5-21-1-1105` + "\n" + `"CN=DB-02,DC=contoso",db-02,S-1-5-21-1-1106`,
 		"Configuration Manager": "ResourceID,Netbios_Name0,Full_Domain_Name0\n1,web01.contoso.com,contoso.com\n2,db-02,contoso.com\n",
 		"Active Directory": "#TYPE Selected.Microsoft.ActiveDirectory.Management.ADComputer\r\n" +
 			`"Enabled","Name","DNSHostName","SamAccountName"` + "\r\n" +
@@ -101,7 +105,9 @@ func TestAnAmbiguousListIsRefusedWithItsCause(t *testing.T) {
 		"db-02\nweb01 (old)":              "line 2, which is not a host name",
 
 		"VMName,ComputerName\nweb01,hv01\ndb-02,hv01":          `"VMName" and "ComputerName"`,
-		"ComputerName,VMName\nhv01,new07\nhv02,new08\nTotal,2": several,
+		"ComputerName,VMName\nhv01,new07\nhv01,new08\nTotal,2": several,
+		"Name,Host\nWeb Server 1,hv01\nSQL Server,hv02":        several,
+		"Name,Host\njenkins,hv01":                              several,
 		"VM,Host\nPayroll,hv01\nWeb shop,hv01":                 several,
 		"VM,Host\nnew-vm,hv01":                                 several,
 		"VM,Host\nnew07,esx1\nnew08,esx1":                      several,
@@ -113,6 +119,9 @@ func TestAnAmbiguousListIsRefusedWithItsCause(t *testing.T) {
 		}
 	}
 
+	if got, err := hostsIn("Host,Name\nhv01,web01 (prod)", "", listed); !errors.Is(err, ErrSeveralColumns) {
+		t.Errorf("a listed server with a remark: got %+v and the error %v", got, err)
+	}
 	if _, err := hostsIn("VM,Host\nweb01,hv01", "Name", listed); !strings.Contains(fmt.Sprint(err), `only "VM" and "Host"`) {
 		t.Errorf("an unknown column: got %v", err)
 	}
