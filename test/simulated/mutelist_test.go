@@ -100,11 +100,11 @@ func TestAListOfVirtualMachinesNeverMutesTheirHypervisors(t *testing.T) {
 		machines := muteFile("VMName,State,ComputerName\nweb01,Running,hv01\nnew07,Running,hv01\n")
 		v.runs(machines, 2, `"VMName" and "ComputerName": choose one with --column`)
 		v.runs(machines+" --column VMName", 0, "on web01 and new07", "1 of the 2 hosts: new07")
-		plan := muteFile("#;Owner;Rechner\n1;ann;web01\n2;bob;new07\n;;Total\n")
+		plan := muteFile("#;Owner;Rechner\n1;ann;web01\n2;ann;new07\n;;Total\n")
 		v.runs(plan, 0, `the heading "Rechner"`, "on web01 and new07", "no host in line 4")
 
 		v.consoles[0].SetFaults(scomtest.Faults{Hang: true})
-		v.runs(plan, 2, "SCOM's list of computers cannot be read")
+		v.runs(machines, 2, "SCOM's list of computers cannot be read")
 		v.runs(plan+" --column Rechner --json", 0, `"new07"`)
 	})
 }

@@ -70,7 +70,8 @@ func isRival(other, chosen []string, isEarlier bool, known computers) bool {
 	}
 	isNoWord := func(cell string) bool { return usualName.MatchString(cell) && !plainWord.MatchString(cell) }
 	if !slices.ContainsFunc(chosen, known.has) { // only the spelling is left to judge by
-		isSimilar := 2*countDistinct(other, usualName.MatchString) > countDistinct(chosen, usualName.MatchString)
+		hasOnlyWords := !slices.ContainsFunc(chosen, isNoWord)
+		isSimilar := hasOnlyWords && 2*countDistinct(other, usualName.MatchString) > countDistinct(chosen, usualName.MatchString)
 		if isSimilar || slices.ContainsFunc(other, isNoWord) {
 			return true
 		}
