@@ -28,7 +28,10 @@ func AsUTF8(text []byte) []byte {
 	return certfile.Decode(text)
 }
 
-// ReadBounded reads a file, and fails if it has more than maxBytes.
+// utf16Bytes returns the largest size in UTF-16, with its mark, of a text that has this size in UTF-8.
+func utf16Bytes(size int) int64 { return 2 * int64(size+1) }
+
+// ReadBounded reads a file, and fails if it has more than maxBytes in UTF-8.
 func ReadBounded(path string, maxBytes int) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -38,8 +41,8 @@ func ReadBounded(path string, maxBytes int) ([]byte, error) {
 	if info, err := f.Stat(); err == nil && info.IsDir() { // Windows would only say "Invalid function"
 		return nil, &os.PathError{Op: "read", Path: path, Err: syscall.EISDIR}
 	}
-	b, err := io.ReadAll(io.LimitReader(f, int64(maxBytes)+1))
-	if err == nil && len(b) > maxBytes {
+	b, err := io.ReadAll(io.LimitReader(f, utf16Bytes(maxBytes+1)))
+	if err == nil && len(AsUTF8(b)) > maxBytes {
 		advice := "is it the right file?"
 		if maxBytes == MaxFileBytes {
 			advice = shortenAdvice

@@ -31,7 +31,7 @@ func ReadFile(path string) ([]byte, Faults) {
 		return nil, Faults{{File: path, Message: fileErrorText(err)}}
 	}
 	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, MaxFileBytes+1))
+	text, err := io.ReadAll(io.LimitReader(f, utf16Bytes(MaxFileBytes+1)))
 	if err != nil {
 		return nil, Faults{{File: path, Message: fileErrorText(err)}}
 	}
@@ -64,10 +64,10 @@ func ParseJSON(file string, text []byte) (hujson.Value, *Fault) {
 	fault := func(line int, format string, args ...any) (hujson.Value, *Fault) {
 		return hujson.Value{}, &Fault{File: file, Line: line, Message: fmt.Sprintf(format, args...)}
 	}
+	text = AsUTF8(text)
 	if len(text) > MaxFileBytes {
 		return fault(0, "the file is larger than %s: %s", human.Size(MaxFileBytes), shortenAdvice)
 	}
-	text = AsUTF8(text)
 	if i := indexInvalidUTF8(text); i >= 0 {
 		return fault(lineOf(text, i), "there is a character that is not UTF-8, as in a file saved as ANSI: save it as UTF-8")
 	}
