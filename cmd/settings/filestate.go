@@ -170,7 +170,7 @@ func (s FileState) Advice(file string) string {
 	discard := fmt.Sprintf("`scomconnector config show --out %s` discards the edit", file)
 	switch s {
 	case FileEdited:
-		return "`scomconnector config reload` applies it; " + discard
+		return "`scomconnector config reload` applies it, or says why not; " + discard
 	case FileReverted:
 		return fmt.Sprintf("it resembles an earlier version more than the settings in use, so only `scomconnector config reload` "+
 			"applies it; `scomconnector config diff %s` shows what that would undo, and %s", file, discard)

@@ -80,6 +80,11 @@ func TestEveryChangeThatTakesTheLastPagerNeedsForce(t *testing.T) {
 		_, err := w.operator("primary").ApplySettings(w.t.Context(), w.edited("iis*", "www*"), 4, 0)
 		w.expectNeedsForce("the API", err)
 
+		w.consoles[0].SetFaults(scomtest.Faults{Status: http.StatusServiceUnavailable})
+		w.runs("destination remove web --yes", 1, "it is unknown whether every Critical alert would keep a pager")
+		w.consoles[0].SetFaults(scomtest.Faults{})
+		w.pass(time.Minute)
+
 		w.runs("destination remove sql --yes", 0, "Version 5 is in use") // no Critical alert needs it
 		w.runsWith("y\n", "destination remove web", 0, "Version 6 is in use")
 		w.runs("config rollback --yes", 0)

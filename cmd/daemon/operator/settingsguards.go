@@ -3,6 +3,7 @@ package operator
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
@@ -32,8 +33,7 @@ func (c Cluster) checkReceivers(next *settings.Cluster, restoredVersion uint64) 
 const pagerCheckTimeout = 25 * time.Second
 
 // checkPagers rejects settings that would take the last pager from the site, or from a Critical
-// alert. A failed simulation blocks nothing, because the change may be what repairs the reading of
-// SCOM.
+// alert. It also rejects settings that cannot be simulated, unless they may repair the reading of SCOM.
 func (c Cluster) checkPagers(ctx context.Context, inUse, next *settings.Cluster) error {
 	if next.LosesLastPager(inUse) {
 		return fmt.Errorf("%w: %s", api.ErrNeedsForce, settings.LastPagerRemoved)
@@ -43,7 +43,11 @@ func (c Cluster) checkPagers(ctx context.Context, inUse, next *settings.Cluster)
 	}
 	ctx, cancel := context.WithTimeout(ctx, pagerCheckTimeout)
 	defer cancel()
-	if result, _ := c.Simulate(ctx, next.Text, v1.SimulateQuery{}); result.Orphans.Count > 0 {
+	result, err := c.Simulate(ctx, next.Text, v1.SimulateQuery{})
+	if err != nil && reflect.DeepEqual(inUse.ScomServers, next.ScomServers) {
+		return fmt.Errorf("%w: it is unknown whether every Critical alert would keep a pager: %s", api.ErrNeedsForce, err.Error())
+	}
+	if result.Orphans.Count > 0 {
 		return fmt.Errorf("%w: with these settings %s would reach no pager",
 			api.ErrNeedsForce, human.Count(result.Orphans.Count, "Critical alert", "Critical alerts"))
 	}
