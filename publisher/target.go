@@ -128,7 +128,8 @@ var (
 	addressParts = regexp.MustCompile(`^\w+://[^/?]*([^{]*)(.*)`)
 	// keyLikePart matches a part of a path or query that is long, or has a digit. Words such as
 	// "hooks" and "alerts" must stay readable in a response.
-	keyLikePart = regexp.MustCompile(`[^/?&=]{8,}|[^/?&=]*\d[^/?&=]*`)
+	keyLikePart  = regexp.MustCompile(`[^/?&=]{8,}|[^/?&=]*\d[^/?&=]*`)
+	ordinaryWord = regexp.MustCompile(`^[a-z]{1,13}$`)
 )
 
 // PathSecrets returns the texts to redact for an address that may have a key after its host. The
@@ -141,10 +142,11 @@ func PathSecrets(address string) []string {
 	return keys
 }
 
-// HasKeyLikePart reports whether a part of the address's path or query may be a key.
+// HasKeyLikePart reports whether a part of the address's path or query may be a key. An ordinary word,
+// as in /api/now/table/incident, is none.
 func HasKeyLikePart(address string) bool {
 	keys, _ := keyLikeParts(address)
-	return len(keys) > 0
+	return slices.ContainsFunc(keys, func(key string) bool { return !ordinaryWord.MatchString(key) })
 }
 
 func keyLikeParts(address string) (keys []string, untilFirstField string) {

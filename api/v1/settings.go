@@ -48,6 +48,8 @@ type SettingsPreview struct {
 	// state of a destination with another name.
 	Notes []string `json:"notes,omitempty"`
 	Moves []Move   `json:"moves,omitempty"` // destinations whose address or key would change
+	// ChangedKeys are the keys whose values would change, including those whose values are hidden.
+	ChangedKeys []string `json:"changedKeys,omitempty"`
 	// KeptSecrets has the keys whose secret "secret set" has replaced, each with the sealed value in
 	// use. UnclearSecrets has the keys whose secret may be such an outdated secret.
 	KeptSecrets    map[string]string `json:"keptSecrets,omitempty"`

@@ -256,7 +256,8 @@ func diffConfig(ctx context.Context, t terminal, n *nodeClient, file string, exi
 		return err
 	}
 	// With only the read token, the preview is empty.
-	if preview, _ := n.PreviewSettings(ctx, p.text, 0); len(preview.Faults) > 0 {
+	preview, _ := n.PreviewSettings(ctx, p.text, 0)
+	if len(preview.Faults) > 0 {
 		return fmt.Errorf("config apply would refuse it:\n%s", strings.Join(preview.Faults, "\n"))
 	}
 
@@ -271,8 +272,10 @@ func diffConfig(ctx context.Context, t terminal, n *nodeClient, file string, exi
 		_, _ = p.previewDelivery(ctx, t) // only the start of a node gets an error
 	}
 
-	// No node reveals a secret in plain text, so a file that has one would always seem to differ.
-	differs := slices.ContainsFunc(p.diff.Changes, func(c settings.Change) bool { return !c.Hidden })
+	// No node reveals a secret in plain text, so only the node can compare it with the file's.
+	differs := slices.ContainsFunc(p.diff.Changes, func(c settings.Change) bool {
+		return !c.Hidden || slices.Contains(preview.ChangedKeys, c.Key)
+	})
 	if err == nil && exitCode && differs {
 		return errSettingsDiffer
 	}

@@ -49,6 +49,7 @@ func TestAnExportHidesTopicsAndKeysInPathsAndKeepsThem(t *testing.T) {
 		`"Type": "Webhook", "Url": "https://hook/in/KEY1", "Headers": {"X": "plain:KEY2"}`:                "https://hook/(hidden)",
 		`"Type": "webhook", "Url": "https://hook/v1/in", "CloseUrl": "https://hook?key=KEY1&id={id}"`:     "https://hook/v1/in",
 		`"Type": "webhook", "Url": "https://hook/KEYOFLETTERS", "CloseUrl": "https://hook/{id}/close"`:    "/{id}/close",
+		`"Type": "webhook", "Url": "https://hook/api/now/table/incident"`:                                 "/table/incident",
 		`"Type": "slack", "Url": "https://hooks.slack.com/services/T/B/KEY1"`:                             "hooks.slack.com",
 		`"Type": "teams", "Url": "https://teams/workflows/KEY1", "UrlSecret": "plain:?sig=KEY2"`:          "https://teams",
 		`"Type": "mattermost", "Url": "https://mattermost/hooks/KEY1"`:                                    "https://mattermost",

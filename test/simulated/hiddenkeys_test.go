@@ -43,6 +43,7 @@ func TestATopicAndAKeyInAPathAreNeverShown(t *testing.T) {
 		w.runs("config apply --yes "+w.writeFile("new.json", w.readFile("export.json"), `"test"`, `"test2"`), 0, "Version 4")
 		w.runs("config rollback --yes", 0, "Version 5")
 		w.runs("config diff --exit-code "+w.file(settings.ClusterFileName), 0, "!"+key)
+		w.runs("config diff --exit-code "+w.writeFile("drift.json", w.readFile(settings.ClusterFileName), key+"1", key+"9"), 3, "!"+key)
 		w.pass(10 * time.Second)
 		id := w.group.Raise(diskFull)
 		w.pass(2 * time.Minute)

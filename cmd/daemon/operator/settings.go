@@ -81,6 +81,9 @@ func (s Settings) Preview(ctx context.Context, change api.SettingsChange) (v1.Se
 	preview := v1.SettingsPreview{Warnings: warnings, Notes: s.notes(ctx, text), Moves: s.moves(ctx, text)}
 	preview.Faults = lists.Map(slices.Concat(faults, forbidden), settings.Fault.WithoutLocation)
 
+	diff, _ := settings.Diff(s.State.Config().Text, text) // Faults has its error
+	preview.ChangedKeys = diff.Keys()
+
 	replaced := settings.FindReplacedSecrets(text, s.State.ConfigHistory())
 	preview.KeptSecrets = map[string]string{}
 	for _, field := range replaced.Kept {
