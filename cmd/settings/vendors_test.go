@@ -144,7 +144,7 @@ func TestAMappedPriorityThatThePagerLacksIsInvalid(t *testing.T) {
 	}{
 		{jira, "'High'", 1}, {jira, "2", 0}, {jira, "'p2'", 0}, {jira, "priority == 'High' ? 'P1' : 'low'", 1},
 		{ntfy, "'high'", 0}, {ntfy, "4", 0}, {ntfy, "repeatCount", 0}, {ntfy, "owner == '' ? 0 : ''", 1},
-		{ntfy, "{'High': 5, 'Low': 'quiet'}[priority] ?? 6", 2},
+		{ntfy, "{'High': 5, 'Low': 'quiet'}[priority] ?? 6", 2}, {ntfy, "priority", 0}, {jira, "priority", 3},
 	} {
 		text := someDestinations(`{"Name": "pager", ` + c.keys + `, "Mapping": {"priority": "` + c.priority + `"}}`)
 		cfg, faults := ParseCluster("f", []byte(text), Options{})

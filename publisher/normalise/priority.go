@@ -7,6 +7,8 @@ import (
 
 	"github.com/expr-lang/expr/ast"
 	"github.com/expr-lang/expr/parser"
+
+	"scomconnector/poller/alert"
 )
 
 // Priorities are a pager's five priorities, the loudest first. Each has the value that the pager
@@ -76,6 +78,10 @@ func constantResults(nodes ...ast.Node) (results []string) {
 			results = append(results, x.Value)
 		case *ast.IntegerNode, *ast.BoolNode:
 			results = append(results, x.String())
+		case *ast.IdentifierNode:
+			if x.Value == "priority" {
+				results = append(results, alert.Low.String(), alert.Normal.String(), alert.High.String())
+			}
 		case *ast.ConditionalNode:
 			results = append(results, constantResults(x.Exp1, x.Exp2)...)
 		case *ast.BinaryNode:

@@ -30,7 +30,7 @@ func (in *Snapshot) warnings() []string {
 
 	for _, p := range in.Pipelines {
 		if p.ExprFailures > 0 { // a run-time error, which the type check of the settings could not find
-			out = append(out, fmt.Sprintf("%s: %d %s failed, and the alert was sent as if that key were not set; last error: %v",
+			out = append(out, fmt.Sprintf("%s: %d %s failed, and the alert was sent with a default for that key; last error: %v",
 				p.Name, p.ExprFailures, human.Plural(p.ExprFailures, "expression", "expressions"), p.LastExprError))
 		}
 	}
