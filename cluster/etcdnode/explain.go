@@ -125,7 +125,7 @@ func (c *client) explainDial(ctx context.Context, endpoint string) Fault {
 	}
 	// A server that requires a client certificate reports that only at the first read after the
 	// handshake.
-	tlsConn.SetDeadline(time.Now().Add(300 * time.Millisecond)) //nolint:errcheck // a failure shows in the read
+	tlsConn.SetDeadline(time.Now().Add(time.Second)) //nolint:errcheck // a failure shows in the read
 	if _, err := tlsConn.Read(make([]byte, 1)); err != nil {
 		if a, ok := errors.AsType[tls.AlertError](err); ok {
 			return c.cfg.explainHandshake(a, cfg.Certificates)
