@@ -248,7 +248,7 @@ func TestSCOMFollowsPeopleWithinAMinute(t *testing.T) {
 		}
 		s.planPeople(60)
 		s.pass(historyTime)
-		s.pass(2 * overdue)
+		s.pass(max(time.Until(s.keysResume), 0) + 2*overdue)
 	})
 }
 
