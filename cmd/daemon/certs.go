@@ -31,8 +31,8 @@ const (
 )
 
 // certWatcher tracks when the certificates in Tls and ClusterTls expire, including those of the
-// CAs, and the client certificates. On the leader it also collects each member's earliest expiry, and the servers' certificates.
-// It is safe for concurrent use.
+// CAs, and the client certificates. On the leader it also collects each member's earliest expiry,
+// and the servers' certificates. It is safe for concurrent use.
 type certWatcher struct {
 	node     *settings.Node
 	settings *settings.Current

@@ -18,7 +18,8 @@
 //   - The receivers include a LAM, APEX AIOps, a pager, a ticket system that responds with 404 to
 //     an unknown close, an append-only table, four chats (vendors_test.go), a pager whose ends
 //     people read (ntfy_test.go), and Jira with its separate address for closes, as its own type
-//     and as a webhook (jira_test.go). They can be slow, rate-limited or down, lose responses,
+//     and as a webhook. An alert ends there once all its aliases are closed (jira_test.go).
+//     They can be slow, rate-limited or down, lose responses,
 //     reject some texts, or respond with 200 and a web page. Such a fault lasts for a while, or for
 //     the whole history while other receivers are healthy.
 //   - Alerts repeat, change severity and enter maintenance. They are acknowledged, resolved,

@@ -56,6 +56,7 @@ func formerReceivers(stored []string, spec *pipelineSpec) (checksums []string) {
 	return checksums
 }
 
+// webhookMark begins the stored checksum of a webhook with the same receiver.
 const webhookMark = "webhook:"
 
 // checksumsAcrossTypes returns the checksums to store, and a text that contains every stored checksum
