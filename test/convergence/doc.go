@@ -19,9 +19,9 @@
 //     an unknown close, an append-only table, four chats (vendors_test.go), a pager whose ends
 //     people read (ntfy_test.go), and Jira with its separate address for closes, as its own type
 //     and as a webhook. An alert ends there once all its aliases are closed (jira_test.go).
-//     They can be slow, rate-limited or down, lose responses,
-//     reject some texts, or respond with 200 and a web page. Such a fault lasts for a while, or for
-//     the whole history while other receivers are healthy.
+//     They can be slow, rate-limited or down, lose responses, reject some texts, or respond with
+//     200 and a web page. Such a fault lasts for a while, or for the whole history while other
+//     receivers are healthy.
 //   - Alerts repeat, change severity and enter maintenance. They are acknowledged, resolved,
 //     closed, reopened and groomed (deleted by SCOM). Maintenance and the members of groups change
 //     without a new LastModified. Some alerts belong to dead servers and named instances, and the

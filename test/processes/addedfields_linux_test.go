@@ -31,7 +31,7 @@ var fieldChanges = []struct {
 	{map[string]any{"Name": "apex", "Type": "apex-aiops", "ApiKey": "plain:simulated"}, ""},
 	{map[string]any{"Name": "servicenow", "Type": "servicenow", "ApiKey": "plain:simulated"}, ""},
 	{map[string]any{"Name": "pagerduty", "Type": "pagerduty", "RoutingKey": "plain:simulatedRoutingKey0123456789abc"}, ""},
-	{map[string]any{"Name": "alertmanager", "Type": "alertmanager"}, ""},
+	{map[string]any{"Name": "alertmanager", "Type": "alertmanager"}, "+annotations.scom_destination"},
 	{map[string]any{"Name": "slack", "Type": "slack"}, ""},
 }
 
