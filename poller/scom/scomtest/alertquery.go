@@ -276,6 +276,7 @@ func (c *Console) writeRows(w http.ResponseWriter, r *request, result queryResul
 			b = append(b, ',')
 		}
 		b = c.group.appendRow(b, result, v)
+		c.pause(r.Context(), r.faults.DelayPerRow)
 		if len(b) < chunkBytes {
 			continue
 		}

@@ -18,11 +18,19 @@ const LookUpsPath = "look-ups"
 // MonitoringObjectPath.
 const WatchersQueryPath = "watchers"
 
+// OpenAlertsPath is a value for Faults.Path. It selects the queries whose criteria contain
+// OpenAlertsCriteria, but no polls and no queries by id.
+const OpenAlertsPath = "open alerts"
+
+// OpenAlertsCriteria is how a client selects the alerts that are not closed.
+const OpenAlertsCriteria = "ResolutionState <> '255'"
+
 // Faults are the failures that a console simulates. The zero value is a healthy console. Several may
 // be set at once. If more than one replaces SCOM's response, the first in this list wins.
 type Faults struct {
 	// Path limits the faults to requests whose path contains it ("data/alert", "authenticate"). Empty
-	// means all requests. It may also be LookUpsPath, WatchersQueryPath, or the id that ends a path.
+	// means all requests. It may also be LookUpsPath, WatchersQueryPath, OpenAlertsPath, or the id that
+	// ends a path.
 	Path string
 	// Every limits the faults to every n-th request that Path selects. 0 and 1 mean all.
 	Every int
@@ -62,7 +70,8 @@ type Faults struct {
 	// DelayAfterRead is a pause between reading the database and sending the first byte, so that the
 	// response's data is older than its Date header.
 	DelayAfterRead time.Duration
-	BytesPerSecond int64 // throttles the response's body
+	DelayPerRow    time.Duration // a pause for each row of data/alert, while the response is sent
+	BytesPerSecond int64         // throttles the response's body
 	// CutAfterBytes closes the connection after this many bytes of the response's body. A requested
 	// change is still applied. With CutCleanly, the response instead ends there as if it were
 	// complete.
@@ -138,6 +147,10 @@ func (c *Console) faultsFor(r *request) Faults {
 	if path == "data/alert" && bytes.Contains(r.body, []byte("MonitoringObjectPath")) {
 		c.counters.Watchers++
 		selected = selected || f.Path == WatchersQueryPath
+	}
+	if f.Path == OpenAlertsPath && path == "data/alert" {
+		q, err := c.parseQuery(r)
+		selected = err == nil && q.Criteria != nil && strings.Contains(*q.Criteria, OpenAlertsCriteria)
 	}
 	if f == (Faults{}) || !selected {
 		return Faults{}

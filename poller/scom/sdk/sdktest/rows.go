@@ -97,6 +97,9 @@ func (c *client) alertRows(group, criteria string, stopAt int) ([][]string, erro
 	if err != nil {
 		return nil, sdkException{"InvalidCriteriaException", "The criteria could not be parsed. " + err.Error()}
 	}
+	c.mu.Lock()
+	c.alertRowCount += len(list)
+	c.mu.Unlock()
 	rows := make([][]string, len(list))
 	for i := range list {
 		a := &list[i]

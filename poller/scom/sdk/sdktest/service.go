@@ -35,6 +35,7 @@ type Service struct {
 	queuedFaults      []Faults      // applied in turn as the current faults run out
 	faultsChanged     chan struct{} // closed when the faults change
 	requestCounts     map[string]int
+	alertRowCount     int
 	servers           []Server
 	agents            []Agent
 	agentIndex        map[string]int // index into agents, by agent id
@@ -50,7 +51,7 @@ type Service struct {
 type Faults struct {
 	// Request limits the faults to one kind of request, such as connect, alerts, instances
 	// (computers), update, rule, or task (the agent's part of a monitor reset). client.respond has all
-	// kinds. Empty means all requests.
+	// kinds. It may also be scomtest.OpenAlertsPath. Empty means all requests.
 	Request string
 	Count   int // clears the faults after this many requests; 0 means never
 
@@ -200,6 +201,13 @@ func (s *Service) RequestCount(request string) int {
 	return s.requestCounts[request]
 }
 
+// AlertRowCount returns how many rows the service has found for queries of alerts.
+func (s *Service) AlertRowCount() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.alertRowCount
+}
+
 // ConnectedPIDs returns the sorted process ids of the clients that are logged on.
 func (s *Service) ConnectedPIDs() []int {
 	s.mu.Lock()
@@ -214,14 +222,20 @@ func (s *Service) ConnectedPIDs() []int {
 	return all
 }
 
-// faultsFor counts a request, and returns the faults that apply to it. The channel is closed when
-// these faults are replaced.
-func (s *Service) faultsFor(request string) (Faults, <-chan struct{}) {
+// faultsFor counts a request, and returns the faults that apply to it. fields are the kind of request
+// and its arguments. The channel is closed when these faults are replaced.
+func (s *Service) faultsFor(fields []string) (Faults, <-chan struct{}) {
+	kinds := []string{fields[0]}
+	if fields[0] == "alerts" && strings.Contains(fields[2], scomtest.OpenAlertsCriteria) {
+		kinds = append(kinds, scomtest.OpenAlertsPath)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.requestCounts[request]++
+	for _, kind := range kinds {
+		s.requestCounts[kind]++
+	}
 	f := s.faults
-	if f.Request != "" && f.Request != request {
+	if f.Request != "" && !slices.Contains(kinds, f.Request) {
 		return Faults{Delay: s.latency}, nil
 	}
 	f.Delay += s.latency
@@ -275,7 +289,7 @@ func (s *Service) serve(conn net.Conn) {
 			return
 		}
 		fields := decodeLine(strings.TrimSuffix(line, "\n"))
-		faults, faultsChanged := s.faultsFor(fields[0])
+		faults, faultsChanged := s.faultsFor(fields)
 		if faults.Delay > 0 {
 			select {
 			case <-time.After(faults.Delay):
