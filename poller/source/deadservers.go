@@ -80,6 +80,7 @@ func (d *DeadServers) addToResponse(
 	if q.Open {
 		query = &d.openQuery
 	}
+	answered := false
 	if d.isDue(query) {
 		began := time.Now()
 		response, fault, err := d.poll(ctx, s, groups, q, row, d.idleTimeout()+2*total.Duration)
@@ -88,6 +89,7 @@ func (d *DeadServers) addToResponse(
 		}
 		took := time.Since(began)
 		d.recordResult(query, fault, took)
+		answered = fault == nil
 		total.Rows += response.Rows
 		total.Bytes += response.Bytes
 		// The pause between polls grows with Duration, but not with the part that counts as
@@ -97,15 +99,16 @@ func (d *DeadServers) addToResponse(
 		total.Duration += took
 		total.Incomplete = total.Incomplete || response.Incomplete
 	}
-	d.reportFailures(q, total)
+	d.reportFailures(q, answered, total)
 	return nil
 }
 
 // reportFailures adds the failures of the watcher queries to the response. A recent failure marks a
 // poll as Incomplete, so that the pipeline reads the same period again. A transient error therefore
 // loses no short-lived alert. A lasting failure becomes a warning. In a dry run (ListTimeout is
-// set), any failure does.
-func (d *DeadServers) reportFailures(q alert.Query, total *alert.Response) {
+// set), any failure does. answered is the result of q's own watcher query, since a concurrent query
+// may have reset the retry state.
+func (d *DeadServers) reportFailures(q alert.Query, answered bool, total *alert.Response) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var fault error
@@ -122,9 +125,9 @@ func (d *DeadServers) reportFailures(q alert.Query, total *alert.Response) {
 	}
 
 	isPoll := !q.Open && len(q.IDs) == 0
-	justFailed := d.changesQuery.err != nil && !d.changesQuery.hasFailedFor(computers.FirstReadTimeout)
-	firstFailure := d.changesQuery.failures == 1 // counts even if that one query took longer than FirstReadTimeout
-	if isPoll && (justFailed || firstFailure) {
+	// A single failure is not lasting, even if that query took longer than FirstReadTimeout.
+	isLasting := d.changesQuery.failures > 1 && d.changesQuery.hasFailedFor(computers.FirstReadTimeout)
+	if isPoll && !answered && !isLasting {
 		total.Incomplete = true
 	}
 }

@@ -46,7 +46,7 @@ type Membership struct {
 	// a group that cannot be read, or its fault would page the catch-all for all of them.
 	DecidedUpTo alert.Millis
 
-	mu       sync.Mutex // held during a Poll
+	mu       sync.Mutex // guards the fields below; never held during a query or a row callback
 	known    map[alert.ID]membership
 	failures map[string]groupFailure // by group
 }
@@ -76,8 +76,6 @@ func (s *Membership) Poll(ctx context.Context, q alert.Query, row func(alert.Row
 	if len(q.IDs) > 0 && !q.InGroups { // the pipeline opens no alert after such a query
 		return s.Source.Poll(ctx, q, row)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
 
 	candidates := map[alert.ID]candidate{}
 	var postponed []alert.Alert
@@ -85,7 +83,7 @@ func (s *Membership) Poll(ctx context.Context, q alert.Query, row func(alert.Row
 		if r.Alert == nil {
 			return row(r)
 		}
-		if time.Since(s.known[r.Alert.ID].readAt) < membershipMaxAge || !s.Matters(r.Alert) {
+		if time.Since(s.membershipOf(r.Alert.ID).readAt) < membershipMaxAge || !s.Matters(r.Alert) {
 			return s.passOn(r.Alert, row)
 		}
 		candidates[r.Alert.ID] = candidateOf(r.Alert)
@@ -95,7 +93,13 @@ func (s *Membership) Poll(ctx context.Context, q alert.Query, row func(alert.Row
 		return nil
 	})
 	if err != nil {
-		clear(s.failures) // an outage of all SCOM must not use up a group's groupFaultDelay
+		// An outage of all SCOM must not use up a group's groupFaultDelay. A slow query may fail while
+		// polls work, and must not keep restarting that delay.
+		if !q.Slow {
+			s.mu.Lock()
+			clear(s.failures)
+			s.mu.Unlock()
+		}
 		return alert.Response{}, err
 	}
 
@@ -111,6 +115,8 @@ func (s *Membership) Poll(ctx context.Context, q alert.Query, row func(alert.Row
 	if err != nil {
 		return alert.Response{}, err
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if q.Open {
 		maps.DeleteFunc(s.known, func(_ alert.ID, m membership) bool { return time.Since(m.readAt) > membershipRetention })
 	}
@@ -132,8 +138,14 @@ func candidateOf(a *alert.Alert) candidate {
 	return c
 }
 
+func (s *Membership) membershipOf(id alert.ID) membership {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.known[id]
+}
+
 func (s *Membership) passOn(a *alert.Alert, row func(alert.Row) error) error {
-	a.Groups = s.known[a.ID].groups
+	a.Groups = s.membershipOf(a.ID).groups
 	return row(alert.Row{Alert: a, ID: a.ID})
 }
 
@@ -166,18 +178,16 @@ func (s *Membership) readGroups(ctx context.Context, candidates map[alert.ID]can
 	if len(candidates) == 0 {
 		return nil
 	}
+	began := time.Now()
 	found := map[alert.ID]alert.GroupSet{}
 	for _, group := range s.Groups {
-		began := time.Now()
-		members, err := s.readGroup(ctx, group, candidates)
+		members, queriedAt, err := s.readGroup(ctx, group, candidates)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if err == nil {
-			delete(s.failures, group)
-		} else if s.recordFailure(group, began, err).isLasting() {
+		if s.recordResult(group, queriedAt, err).isLasting() {
 			members = s.earlierMembers(group, candidates)
-		} else {
+		} else if err != nil {
 			fault = err
 		}
 		for _, id := range members {
@@ -188,18 +198,26 @@ func (s *Membership) readGroups(ctx context.Context, candidates map[alert.ID]can
 		return fault
 	}
 
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if s.known == nil {
 		s.known = map[alert.ID]membership{}
 	}
 	for id := range candidates {
-		s.known[id] = membership{groups: found[id], readAt: time.Now()}
+		if !s.known[id].readAt.After(began) { // a concurrent poll may have newer groups
+			s.known[id] = membership{groups: found[id], readAt: time.Now()}
+		}
 	}
 	return nil
 }
 
-// readGroup returns the candidates that a destination with this group reads.
-func (s *Membership) readGroup(ctx context.Context, group string, candidates map[alert.ID]candidate) (members []alert.ID, err error) {
+// readGroup returns the candidates that a destination with this group reads, and when its last query
+// began.
+func (s *Membership) readGroup(
+	ctx context.Context, group string, candidates map[alert.ID]candidate,
+) (members []alert.ID, queriedAt time.Time, err error) {
 	for ids := range slices.Chunk(slices.Collect(maps.Keys(candidates)), alert.MaxQueryIDs) {
+		queriedAt = time.Now()
 		queryCtx, cancel := context.WithTimeout(ctx, groupQueryTimeout)
 		_, err := s.Source.Poll(queryCtx, alert.Query{IDs: ids, Group: group}, func(r alert.Row) error {
 			members = append(members, r.ID)
@@ -207,7 +225,7 @@ func (s *Membership) readGroup(ctx context.Context, group string, candidates map
 		})
 		cancel()
 		if err != nil {
-			return nil, err
+			return nil, queriedAt, err
 		}
 	}
 
@@ -221,10 +239,17 @@ func (s *Membership) readGroup(ctx context.Context, group string, candidates map
 			members = append(members, id)
 		}
 	}
-	return members, nil
+	return members, queriedAt, nil
 }
 
-func (s *Membership) recordFailure(group string, began time.Time, err error) groupFailure {
+// recordResult records the result of a query for the group, and returns the group's failure, if any.
+func (s *Membership) recordResult(group string, began time.Time, err error) groupFailure {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err == nil {
+		delete(s.failures, group)
+		return groupFailure{}
+	}
 	if s.failures == nil {
 		s.failures = map[string]groupFailure{}
 	}
@@ -240,6 +265,8 @@ func (s *Membership) recordFailure(group string, began time.Time, err error) gro
 
 // earlierMembers returns the candidates that stay with a group that cannot be read.
 func (s *Membership) earlierMembers(group string, candidates map[alert.ID]candidate) (members []alert.ID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for id, c := range candidates {
 		earlier, isKnown := s.known[id]
 		isOlder := !isKnown && c.modified < s.DecidedUpTo
@@ -250,7 +277,8 @@ func (s *Membership) earlierMembers(group string, candidates map[alert.ID]candid
 	return members
 }
 
-// lastingFault describes the first group whose new alerts go to the catch-all, or returns "".
+// lastingFault describes the first group whose new alerts go to the catch-all, or returns "". The
+// caller holds s.mu.
 func (s *Membership) lastingFault() string {
 	for _, group := range s.Groups {
 		if f := s.failures[group]; f.isLasting() && time.Since(f.last) < groupFaultMaxAge {

@@ -120,3 +120,103 @@ func TestAGroupThatHangsKeepsOnlyItsKnownAlerts(t *testing.T) {
 		}
 	})
 }
+
+// sourceFunc is a source that consists of its Poll.
+type sourceFunc func(context.Context, alert.Query, func(alert.Row) error) (alert.Response, error)
+
+func (f sourceFunc) Poll(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Response, error) {
+	return f(ctx, q, row)
+}
+
+var listing = alert.Query{Open: true, Slow: true}
+
+func skipRow(alert.Row) error { return nil }
+
+// The poll runs inside each step of the listing, so it would deadlock if that step held a lock.
+func TestAPollOfACatchAllWaitsForNoStepOfAListing(t *testing.T) {
+	for _, step := range []string{"query", "query for the group", "callback"} {
+		scom := &halfInGroup{alerts: 10}
+		s := membershipOf(scom)
+		hasPolled := false
+		pollAt := func(current string) {
+			if current != step || hasPolled {
+				return
+			}
+			hasPolled = true
+			if rows, members, _ := countMembers(t, s); rows != 10 || members != 5 {
+				t.Errorf("during the %s: got %d rows and %d members, want 10 and 5", step, rows, members)
+			}
+		}
+		s.Source = sourceFunc(func(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Response, error) {
+			if q.Group != "" {
+				pollAt("query for the group")
+			}
+			pollAt("query")
+			return scom.Poll(ctx, q, row)
+		})
+		_, err := s.Poll(t.Context(), listing, func(alert.Row) error {
+			pollAt("callback")
+			return nil
+		})
+		if err != nil || !hasPolled {
+			t.Errorf("during the %s: got %v, and polled: %v", step, err, hasPolled)
+		}
+	}
+}
+
+func TestASlowListingKeepsTheNewerGroupsOfAPoll(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		scom := &halfInGroup{alerts: 10}
+		s := membershipOf(scom)
+		s.Source = sourceFunc(func(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Response, error) {
+			if q.Group == "" {
+				return scom.Poll(ctx, q, row)
+			}
+			time.Sleep(time.Second) // the group was empty, and gets its members meanwhile
+			s.Source = scom
+			countMembers(t, s)
+			return alert.Response{}, nil
+		})
+		if _, members, _ := countMembers(t, s); members != 5 {
+			t.Errorf("got %d members, want 5", members)
+		}
+	})
+}
+
+func TestFailingListingsDoNotProlongTheWaitForAGroup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		scom := &halfInGroup{alerts: 10, groupErr: errors.New("500")}
+		s := membershipOf(scom)
+		s.Source = sourceFunc(func(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Response, error) {
+			if q.Slow {
+				return alert.Response{}, errors.New("too large")
+			}
+			return scom.Poll(ctx, q, row)
+		})
+		countMembers(t, s)
+		synctest.Sleep(groupFaultDelay)
+		if _, err := s.Poll(t.Context(), listing, skipRow); err == nil {
+			t.Error("the listing succeeded")
+		}
+		if rows, _, _ := countMembers(t, s); rows != 10 {
+			t.Errorf("got %d rows, want 10", rows)
+		}
+	})
+}
+
+func TestOneFailureAtTheEndOfALongListingIsAShortFault(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		scom := &halfInGroup{alerts: 5 * alert.MaxQueryIDs}
+		s := membershipOf(scom)
+		s.Source = sourceFunc(func(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Response, error) {
+			time.Sleep(groupFaultDelay / 3)
+			if scom.groupQueries == 4 {
+				return alert.Response{}, errors.New("500")
+			}
+			return scom.Poll(ctx, q, row)
+		})
+		if rows, _, response := countMembers(t, s); rows != 0 || !response.Incomplete {
+			t.Errorf("got %d rows and %+v, want an incomplete response without rows", rows, response)
+		}
+	})
+}
