@@ -59,6 +59,8 @@ type console struct {
 	sessions         *sessionManager // the main session, for polling and changing alerts
 	eventSessions    *sessionManager // opened at the first query for events
 	computerSessions *sessionManager // opened at the first query for computers, only at an SDK gateway
+	listingSessions  *sessionManager // opened at the first listing (listing.go), only at an SDK gateway
+	listingTurn      chan struct{}   // a semaphore that holds a value while a listing runs in that session
 	health           consoleHealth
 	isGateway        atomic.Bool // the console has identified itself as a gateway to SCOM's SDK
 	// groupNameDenial is set while the console keeps denying the request for the management group's
@@ -114,12 +116,10 @@ func New(cfg Config, log hclog.Logger) (*Client, error) {
 		credentials := conf.credentials()
 		con.account = auth.NewAccount(credentials, conf.Name, cfg.Lockout, cfg.OneOff)
 		con.sessions = &sessionManager{lifetime: c.lifetime, open: con.openSession, logOnPause: con.logOnPause}
-		con.eventSessions = &sessionManager{lifetime: c.lifetime, open: con.openForEvents, logOnPause: con.logOnPause}
-		con.computerSessions = &sessionManager{
-			lifetime:   c.lifetime,
-			open:       con.openForComputers,
-			logOnPause: con.logOnPause,
-		}
+		con.eventSessions = con.newSeparateSessions(rest.HeaderEvents)
+		con.computerSessions = con.newSeparateSessions(rest.HeaderComputers)
+		con.listingSessions = con.newSeparateSessions(rest.HeaderEvents, rest.HeaderListings)
+		con.listingTurn = make(chan struct{}, 1)
 		con.transport = con.baseTransport
 		if !conf.usesSDK() { // the SDK logs on by itself
 			con.transport, err = auth.NewTransport(con.authTarget(), credentials, con.account)
@@ -156,7 +156,7 @@ func (c *console) authTarget() auth.Target {
 }
 
 // Poll queries the console in use, and also a second console if the response is late (hedge.go). If
-// q.Watchers is set, an error never causes a failover (optionalread.go).
+// q.Watchers is set, or q is a listing (listing.go), an error never causes a failover.
 //
 // Poll calls row for each row of one response as it arrives. Rows are unordered, and an ID may come
 // twice. Rows may lie up to a second outside [q.From, q.To), because the console compares whole
@@ -175,6 +175,9 @@ func (c *Client) Poll(ctx context.Context, q alert.Query, row func(alert.Row) er
 	con, err := c.selectConsole(time.Now())
 	if err != nil {
 		return alert.Response{}, err
+	}
+	if isListing(q) {
+		return c.pollListing(ctx, con, q, row)
 	}
 	recovered := c.currentRecoverySignal()
 	responses := make([]alert.Response, len(c.consoles))

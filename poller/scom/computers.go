@@ -165,12 +165,6 @@ func (c *console) queryComputers(ctx context.Context, s *session, scope rest.Com
 	return names, err
 }
 
-// openForComputers opens a separate session, for which an SDK gateway makes a separate connection
-// to SCOM.
-func (c *console) openForComputers(ctx context.Context) (*session, error) {
-	return c.authenticate(ctx, c.computerSessions, rest.HeaderComputers)
-}
-
 // requestComputers sends one query for computers, and reads the response.
 func (c *console) requestComputers(ctx context.Context, s *session, scope rest.ComputersScope) ([]string, error) {
 	body, err := rest.ComputersRequest(scope)

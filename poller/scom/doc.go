@@ -20,7 +20,7 @@
 // list, of which one console is in use (selection.go). After no response or a server error, it
 // switches to the next console at once. After broken responses or rejected queries, it switches
 // when MaxPollRetryAttempt polls have failed. A late read is also sent to a second console
-// (hedge.go).
+// (hedge.go). A listing of the open alerts neither delays the polls nor causes a switch (listing.go).
 //
 // The other consoles are checked (standby.go) and probed (prober.go). The client fails back to a
 // console with a higher priority once that has passed its probes for some minutes. An operator can

@@ -104,12 +104,6 @@ func noEventsFailure() *rest.Failure {
 	return f
 }
 
-// openForEvents opens a session that is used only for events. A gateway to SCOM's SDK gives that
-// session its own connection to SCOM.
-func (c *console) openForEvents(ctx context.Context) (*session, error) {
-	return c.authenticate(ctx, c.eventSessions, rest.HeaderEvents)
-}
-
 // pollEvents queries this console for events, and retries once if the session has expired.
 func (c *console) pollEvents(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Response, error) {
 	alertSession, err := c.sessions.getOrLogOn(ctx, nil)

@@ -69,6 +69,11 @@ func (s *session) recordGroupResult(q alert.Query, rows int, err error) {
 			return
 		case rows > 0:
 			found.hadAlerts = true
+			// Rows prove that a group with this ID exists. Otherwise checkGroup would make a poll wait
+			// for the group's open alerts. A name must still expire, since it may move to another group.
+			if _, err := alert.ParseID(q.Group); err == nil {
+				found.resolvedAt = time.Now()
+			}
 		case noneOpen && found.hadAlerts, rest.IsRejected(err):
 			found.hadAlerts = false
 			found.resolvedAt = time.Time{}

@@ -29,6 +29,8 @@ type consoleHealth struct {
 	pingFailedAt time.Time // last failed ping
 	queryOKAt    time.Time // last successful query while the console was not in use
 	lastTryAt    time.Time // last query or ping, with any result
+
+	listingFailedAt time.Time // decides only where listings are sent (listing.go)
 }
 
 // recordProbe records a ping (an anonymous request) and its latency. It leaves lastError alone even
@@ -89,6 +91,22 @@ func (h *consoleHealth) isSlow() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return time.Since(h.lastSlowAt) < slowStateDuration && h.fastPolls < fastPollsToClearSlow
+}
+
+func (h *consoleHealth) recordListingFailure() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.listingFailedAt = time.Now()
+}
+
+// recentListingFailure returns when a listing last failed, or zero after listingFailureMaxAge.
+func (h *consoleHealth) recentListingFailure() time.Time {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if time.Since(h.listingFailedAt) >= listingFailureMaxAge {
+		return time.Time{}
+	}
+	return h.listingFailedAt
 }
 
 func (h *consoleHealth) recordLatency(d time.Duration) {

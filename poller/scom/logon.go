@@ -23,7 +23,7 @@ func (c *console) openSession(ctx context.Context) (*session, error) {
 	if err := c.queryAuthMode(ctx); err != nil {
 		return nil, err
 	}
-	s, err := c.authenticate(ctx, c.sessions, "")
+	s, err := c.authenticate(ctx, c.sessions, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -55,6 +55,18 @@ func (c *console) openSession(ctx context.Context) (*session, error) {
 	c.client.log.Log(level, "logged on to SCOM", "console", c.conf.Name, "user", s.user, "role", f.Role,
 		"scom", f.Version(), "group", group)
 	return s, nil
+}
+
+// newSeparateSessions returns a manager of sessions for which an SDK gateway makes a separate
+// connection to SCOM.
+func (c *console) newSeparateSessions(purposeHeaders ...string) *sessionManager {
+	m := &sessionManager{lifetime: c.client.lifetime, logOnPause: c.logOnPause}
+	m.open = func(ctx context.Context) (*session, error) { return c.authenticate(ctx, m, purposeHeaders) }
+	return m
+}
+
+func (c *console) sessionManagers() []*sessionManager {
+	return []*sessionManager{c.sessions, c.eventSessions, c.computerSessions, c.listingSessions}
 }
 
 // groupNameSupportOf tells from the results of queryGroupName whether the console has the API for
@@ -110,7 +122,7 @@ func (c *console) recordAuthMode(mode response) {
 // in the request, the transport authenticates the connection by NTLM or Kerberos, and only a
 // rejection by SCOM itself is seen here. The owner remembers the new session, so that its cookies
 // are redacted.
-func (c *console) authenticate(ctx context.Context, owner *sessionManager, purpose string) (*session, error) {
+func (c *console) authenticate(ctx context.Context, owner *sessionManager, purpose []string) (*session, error) {
 	credentials := c.conf.credentials()
 	var attempt *auth.Attempt // nil if the request contains no password
 	if credentials.SendsPassword() {
@@ -206,8 +218,8 @@ func (c *console) classifyLogOn(ctx context.Context, resp response, sentPassword
 }
 
 // sendLogOn sends the log-on request, and stores the response's cookies in s. purpose is as for
-// request.purposeHeader.
-func (c *console) sendLogOn(ctx context.Context, credentials auth.Credentials, s *session, purpose string) (response, error) {
+// request.purposeHeaders.
+func (c *console) sendLogOn(ctx context.Context, credentials auth.Credentials, s *session, purpose []string) (response, error) {
 	password := credentials.SendsPassword()
 	if password && c.conf.Auth == auth.Windows { // let NTLM test the password before it is sent in the body
 		if _, err := c.fetch(ctx, request{method: "GET", path: rest.PathAuthMode, repeatable: true}); err != nil {
@@ -215,13 +227,13 @@ func (c *console) sendLogOn(ctx context.Context, credentials auth.Credentials, s
 		}
 	}
 	return c.fetch(ctx, request{
-		method:        "POST",
-		path:          rest.PathLogOn,
-		body:          credentials.LogOnBody(),
-		session:       s,
-		isLogOn:       true,
-		purposeHeader: purpose,
-		repeatable:    !password, // without a password, a retry cannot lock the account
+		method:         "POST",
+		path:           rest.PathLogOn,
+		body:           credentials.LogOnBody(),
+		session:        s,
+		isLogOn:        true,
+		purposeHeaders: purpose,
+		repeatable:     !password, // without a password, a retry cannot lock the account
 	})
 }
 
@@ -354,7 +366,7 @@ func (c *console) checkReadAccess(ctx context.Context, s *session) error {
 
 // signOut ends all sessions at the console.
 func (c *console) signOut(ctx context.Context) {
-	for _, manager := range []*sessionManager{c.sessions, c.eventSessions, c.computerSessions} {
+	for _, manager := range c.sessionManagers() {
 		if s := manager.pop(); s != nil {
 			// An error does not matter, since a session expires by itself.
 			_, _ = c.fetch(ctx, request{method: "GET", path: rest.PathSignOut, session: s})

@@ -14,7 +14,8 @@ import (
 // the agents' watchers, which are the SCOM objects that report dead servers. The polls must not
 // depend on these queries, which are therefore called "optional reads". They share the session of
 // the polls, but their errors never change the console's health, or switch to another console. They
-// replace the session only if it has expired for the polls too.
+// replace the session only if it has expired for the polls too. Listings (listing.go) are optional
+// reads as well.
 
 // optionalRead performs an optional read. It must send its requests with the given ctx, which marks
 // them as optional.

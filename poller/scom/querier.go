@@ -92,13 +92,20 @@ func (qr *querier) sendQuery(ctx context.Context, criteria string, q alert.Query
 	if err != nil {
 		return alert.Response{}, rest.Failf(alert.CauseQueryRejected, "compose the query: %w", err)
 	}
-	stream, err := qr.console.postAlertQuery(ctx, qr.session, body)
+	if isListing(q) && qr.session.sdkVersion != "" {
+		return qr.sendListingToSDK(ctx, body, row)
+	}
+	return qr.sendInSession(ctx, qr.session, body, row)
+}
+
+func (qr *querier) sendInSession(ctx context.Context, s *session, body []byte, row func(alert.Row) error) (alert.Response, error) {
+	stream, err := qr.console.postAlertQuery(ctx, s, body)
 	if err != nil {
 		return alert.Response{}, err
 	}
 	defer stream.close()
 	qr.serverDate = serverDateOf(stream)
-	return qr.console.readRows(ctx, qr.session, stream, row, func(r *rest.RowsReader) {
+	return qr.console.readRows(ctx, s, stream, row, func(r *rest.RowsReader) {
 		r.UseAlerts(qr.session.stateNames(), qr.utcColumnOnly)
 	})
 }

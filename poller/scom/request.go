@@ -66,14 +66,14 @@ func (r *streamedResponse) close() {
 
 // request is one HTTP request to a console.
 type request struct {
-	method, path  string
-	body          []byte
-	session       *session // nil before log-on
-	isLogOn       bool     // the request logs on, which gets a longer timeout at a gateway to SCOM's SDK
-	repeatable    bool     // has no side effect, so net/http may resend it if an idle connection has died
-	anonymous     bool     // never authenticates, not even the connection
-	purposeHeader string   // header that tells an SDK gateway that a session is for events or computers; else empty
-	maxBytes      int64    // size limit for a response that is read whole; zero means maxResponseBytes
+	method, path   string
+	body           []byte
+	session        *session // nil before log-on
+	isLogOn        bool     // the request logs on, which gets a longer timeout at a gateway to SCOM's SDK
+	repeatable     bool     // has no side effect, so net/http may resend it if an idle connection has died
+	anonymous      bool     // never authenticates, not even the connection
+	purposeHeaders []string // tell an SDK gateway what a separate session is for
+	maxBytes       int64    // size limit for a response that is read whole; zero means maxResponseBytes
 
 	firstByteTimeout time.Duration // zero means Config.FirstByteTimeout
 }
@@ -182,8 +182,8 @@ func (c *console) setHeaders(req *http.Request, r request) {
 		// An empty value tells net/http that the request is safe to retry, and sends no header.
 		req.Header["X-Idempotency-Key"] = []string{}
 	}
-	if r.purposeHeader != "" {
-		req.Header.Set(r.purposeHeader, "yes")
+	for _, header := range r.purposeHeaders {
+		req.Header.Set(header, "yes")
 	}
 	if r.isLogOn && c.isGateway.Load() && c.client.cfg.SDKLanguage != "" {
 		req.Header.Set(rest.HeaderLanguage, c.client.cfg.SDKLanguage)

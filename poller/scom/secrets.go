@@ -36,9 +36,9 @@ func (c *Client) redact(text string) string {
 func (c *Client) tokens() []string {
 	var all []string
 	for _, con := range c.consoles {
-		all = append(all, con.sessions.tokens()...)
-		all = append(all, con.eventSessions.tokens()...)
-		all = append(all, con.computerSessions.tokens()...)
+		for _, manager := range con.sessionManagers() {
+			all = append(all, manager.tokens()...)
+		}
 	}
 	return all
 }

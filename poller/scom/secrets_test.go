@@ -120,7 +120,7 @@ func TestTheSessionInUseStaysHiddenAfterManyOtherLogOns(t *testing.T) {
 		w.mustPoll()
 		token := w.client.tokens()[0]
 		for range 10 {
-			if _, err := w.client.consoles[0].openForEvents(t.Context()); err != nil {
+			if _, err := w.client.consoles[0].eventSessions.open(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -106,8 +106,8 @@ func TestASlowSCOMBehindAGateway_Slow(t *testing.T) {
 	rig.Await(t, "another alert is closed meanwhile", time.Minute, closed(rule))
 	service.SetFaults(sdktest.Faults{})
 	rig.Await(t, "the monitor's alert is closed", 2*time.Minute, closed(monitor))
-	if resets, logOns := service.RequestCount("reset"), service.RequestCount("connect"); resets != 1 || logOns != 2 {
-		t.Errorf("SCOM got %d resets and %d log-ons, want 1 and 2", resets, logOns)
+	if resets, logOns := service.RequestCount("reset"), service.RequestCount("connect"); resets != 1 || logOns != 3 {
+		t.Errorf("SCOM got %d resets and %d log-ons, want 1 and 3", resets, logOns)
 	}
 }
 

@@ -16,6 +16,9 @@ const (
 	// HeaderComputers in a logon request opens a session that is only for listing computers at
 	// PathObjectState.
 	HeaderComputers = "Scomconnector-Computers"
+	// HeaderListings, together with HeaderEvents, opens a session that is only for listing the open
+	// alerts. A gateway that ignores it serves that session with its process for events.
+	HeaderListings = "Scomconnector-Listings"
 
 	PathResetResult = "/data/monitorResetResult" // followed by the alert's id; returns a ResetResult
 	PathSDKCheck    = "/resources/sdkCheck"      // returns an SDKCheck

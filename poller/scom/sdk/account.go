@@ -52,15 +52,16 @@ func (c credentials) redactResponse(response errorResponse) errorResponse {
 	return response
 }
 
-// logOnPurpose says which data a client will read after its log-on. Events and lists of computers
-// each get a separate helper process, so that a slow response or a crash in that process does not
-// delay alerts.
+// logOnPurpose says which data a client will read after its log-on. Events, lists of computers and
+// listings of the open alerts each get a separate helper process, so that a slow response or a crash
+// in that process does not delay polls.
 type logOnPurpose int
 
 const (
 	forAlerts logOnPurpose = iota
 	forEvents
 	forComputers
+	forListings
 )
 
 // accountKey is the key of Gateway.accounts. Its hash is an HMAC with a random key, so no other
@@ -190,9 +191,8 @@ const (
 	// maxRejections limits the remembered rejections. The limit is reached only if somebody is
 	// guessing passwords.
 	maxRejections = 1000
-	// maxAccounts limits the number of accounts, to save memory. A helper process needs about 100
-	// MB. An account that reads alerts has two processes, and one that reads events has one.
-	// Accounts that list computers are counted separately.
+	// maxAccounts limits the accounts of each purpose, to save memory. A helper process needs about
+	// 100 MB. An account that polls alerts has two processes, and any other has one.
 	maxAccounts = 8
 )
 
@@ -278,7 +278,7 @@ func (g *Gateway) openAccount(id accountKey, c credentials, now time.Time) (*acc
 
 	a := g.accounts[id]
 	if a == nil {
-		if g.countAccountsSharingLimit(id) >= maxAccounts {
+		if g.countAccounts(id.purpose) >= maxAccounts {
 			return nil, logOnError{errorResponse: errorResponse{status: http.StatusServiceUnavailable,
 				message: fmt.Sprintf("the SDK gateway serves %d accounts at most", maxAccounts)}}
 		}
@@ -313,12 +313,10 @@ func (g *Gateway) openAccount(id accountKey, c credentials, now time.Time) (*acc
 	return a, nil
 }
 
-// countAccountsSharingLimit counts the accounts that count towards the same maxAccounts limit as
-// id. Accounts that list computers have their own limit, so that they leave room for the others.
-// The caller holds mu.
-func (g *Gateway) countAccountsSharingLimit(id accountKey) (n int) {
-	for other := range g.accounts {
-		if (other.purpose == forComputers) == (id.purpose == forComputers) {
+// countAccounts counts the accounts with this purpose. The caller holds mu.
+func (g *Gateway) countAccounts(purpose logOnPurpose) (n int) {
+	for id := range g.accounts {
+		if id.purpose == purpose {
 			n++
 		}
 	}

@@ -36,6 +36,8 @@ func (g *Gateway) authenticate(w http.ResponseWriter, r *request) {
 	}
 
 	switch {
+	case r.Header.Get(rest.HeaderListings) != "":
+		c.purpose = forListings
 	case r.Header.Get(rest.HeaderEvents) != "":
 		c.purpose = forEvents
 	case r.Header.Get(rest.HeaderComputers) != "":

@@ -16,8 +16,8 @@
 //
 // A call to the SDK cannot be cancelled, and may never return. So each account has its own
 // processes, which can be killed. One serves polls, and another serves requests about single
-// alerts, since a close must not wait for a poll (account.go, bridge.go). Events and the lists of
-// computers each get a further process.
+// alerts, since a close must not wait for a poll (account.go, bridge.go). Events, the lists of
+// computers and the listings of the open alerts each get a further process.
 //
 // # Accounts
 //

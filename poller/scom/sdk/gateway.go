@@ -96,7 +96,7 @@ func (g *Gateway) rejectAccount(id accountKey, response errorResponse) {
 		clear(g.rejections)
 	}
 	g.rejections[id.credentialsHash] = rejectedLogOn{response: response, until: now.Add(rejectionTTL)}
-	for _, p := range []logOnPurpose{forAlerts, forEvents, forComputers} {
+	for _, p := range []logOnPurpose{forAlerts, forEvents, forComputers, forListings} {
 		g.removeAccount(accountKey{credentialsHash: id.credentialsHash, purpose: p})
 	}
 }
@@ -112,7 +112,7 @@ func (g *Gateway) removeAccount(id accountKey) {
 	maps.DeleteFunc(g.sessions, func(_ string, s *session) bool { return s.account == id })
 }
 
-// recordLogOn logs the result of a log-on. Unless the log-on was for listing computers, it also
+// recordLogOn logs the result of a log-on. If the log-on was for alerts or events, it also
 // stores the result for clients that check whether SCOM is reachable. canPoll says whether the
 // helper process that serves the account's polls works.
 func (g *Gateway) recordLogOn(c credentials, info logOnResponse, err error, canPoll bool) {
@@ -122,7 +122,7 @@ func (g *Gateway) recordLogOn(c credentials, info logOnResponse, err error, canP
 	}
 
 	logOnErr, failed := errors.AsType[logOnError](err)
-	if c.purpose != forComputers { // failing to list computers must not make clients poll another server
+	if c.purpose == forAlerts || c.purpose == forEvents { // a failed list must not make clients poll another server
 		g.mu.Lock()
 		g.outageErr = nil
 		g.outageAt = time.Now()

@@ -17,7 +17,7 @@ const maxBodyBytes = 1 << 20
 
 // request is an HTTP request with its route and session. pollConn and singleAlertConn are the
 // account's two helper processes: one for polls, and one for requests about single alerts. A
-// session for events or computers has only one process, which is in both fields. For a route that
+// session for any other purpose has only one process, which is in both fields. For a route that
 // needs no session, sessionCookie and the fields after it are unset.
 type request struct {
 	*http.Request
