@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/share"
 )
 
 func TestPollsOfDifferentGroupsTogetherUseATenthOfSCOMsTime(t *testing.T) {
@@ -35,11 +34,11 @@ func TestLongReadsTakeTurnsAndDoNotDelayNewAlerts(t *testing.T) {
 		began := time.Now()
 		for range 6 {
 			r := s.add()
-			r.sharing.Selection, r.cfg.ReconcileInterval = r.cfg.Name, 0
+			r.selects, r.cfg.ReconcileInterval = r.cfg.Name, 0
 			r.begin()
 		}
 		s.flow(30 * time.Second)
-		if used := s.scom.meter.take(); used.longAtOnce != share.MaxConcurrentBacklog {
+		if used := s.scom.meter.take(); used.longAtOnce != 2 {
 			t.Errorf("%d first reads at a time", used.longAtOnce)
 		}
 		if d := s.delays(s.rig, began); d[len(d)-1] > 1500*time.Millisecond {
@@ -75,7 +74,7 @@ func TestPipelinesThatCatchUpApartTogetherUseHalfOfSCOMsTime(t *testing.T) {
 
 func TestReadsThatWaitForSlowDestinationsLeaveRoomForOthers(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		s := newSite(t, share.MaxConcurrentBacklog+1)
+		s := newSite(t, 3)
 		s.apart()
 		s.old(3000)
 		for _, r := range s.all[1:] {
@@ -91,24 +90,6 @@ func TestReadsThatWaitForSlowDestinationsLeaveRoomForOthers(t *testing.T) {
 	})
 }
 
-func TestPause(t *testing.T) {
-	for _, c := range []struct {
-		what       string
-		catchingUp bool
-		took, want time.Duration
-	}{
-		{"a quick poll: the shortest interval", false, 50 * time.Millisecond, 950 * time.Millisecond},
-		{"load decides", false, time.Second, 9 * time.Second},
-		{"never longer than the cycle", false, 10 * time.Second, 35 * time.Second},
-		{"at least as long as the poll", false, 30 * time.Second, 30 * time.Second},
-		{"catching up: as much rest as work", true, 3 * time.Second, 3 * time.Second},
-	} {
-		if got := pauseAfterQuery(Defaults(), c.catchingUp, c.took, share.Load{}); got != c.want {
-			t.Errorf("%s: got %v, want %v", c.what, got, c.want)
-		}
-	}
-}
-
 func TestASlowLogOnIsNotPacedLikeABacklog(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		const logOn = 35 * time.Second
@@ -116,7 +97,7 @@ func TestASlowLogOnIsNotPacedLikeABacklog(t *testing.T) {
 		s.scom.takes = func(alert.Query) time.Duration { return max(time.Until(loggedOn), 20*time.Millisecond) }
 		s.scom.set(0, 0, 0)
 		for i, r := range s.all {
-			r.cfg.Selective, r.sharing.Selection = true, string(rune('a'+i))
+			r.cfg.Selective, r.selects = true, string(rune('a'+i))
 			r.begin()
 		}
 		s.pass(2*logOn + 5*time.Second)

@@ -5,6 +5,8 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
+	"scomconnector/poller/mirror"
+	"scomconnector/poller/window"
 )
 
 // The kinds of rows that a pipeline can carry. These values are also labels of the metrics.
@@ -120,4 +122,40 @@ func Defaults() Config {
 		ReservedForErrors: 50_000,
 		SendRepeatCounts:  true,
 	}
+}
+
+// MirrorConfig returns the settings of the Mirror that a pipeline with these settings follows.
+func (c Config) MirrorConfig() mirror.Config {
+	m := mirror.Config{
+		Window: window.Config{
+			Overlap:     c.Overlap,
+			SettleDelay: c.SettleDelay,
+			SliceWidth:  c.SliceWidth,
+			Events:      c.Stream == StreamEvents,
+		},
+		Cycle:            c.Cycle,
+		MinCycle:         c.MinCycle,
+		LowerBackoff:     c.LowerBackoff,
+		UpperBackoff:     c.UpperBackoff,
+		OutageAlertAfter: c.OutageAlertAfter,
+		PassInterval:     c.ReconcileInterval,
+		PassDelay:        c.ReconcileDelay,
+	}
+	if c.HasGroups { // no poll shows that an object has joined or left a group
+		m.PassInterval = watchInterval
+	} else if c.Stream == StreamAlerts {
+		m.StoreBytes = mirror.DefaultStoreBytes
+	}
+	return m
+}
+
+// newWindow returns the planner of the first polls for a pipeline that starts at pos.
+func (c Config) newWindow(pos Position) *window.Window {
+	w := c.MirrorConfig().Window
+	w.InitialLookback = c.InitialLookback
+	w.EventsSince = c.EventsSince
+	w.FromNow = c.FirstStart == FirstStartNow
+	w.ReadsBeforeFloor = c.LifeCycle.IsPager()
+	w.DateFirst = c.Selective
+	return window.New(w, window.Position{Started: pos.Started, Cursor: pos.Cursor, Floor: pos.Floor})
 }

@@ -124,6 +124,9 @@ func TestLAMFaultsLoseNothing(t *testing.T) {
 			}
 			r.end()
 			r.delivered()
+			if c.what == "down for hours" { // a change that a later one has replaced meanwhile is left out
+				clear(r.scom.shown)
+			}
 			r.all()
 		})
 	}
@@ -139,11 +142,7 @@ func TestALongOutageOfTheLAMIsToldAfterwards(t *testing.T) {
 		if s := r.p.Status(); !s.RetriesPosts() || s.Phase != PhaseDestinationDown || !strings.Contains(s.LastError, "502") || s.Lag < 19*time.Minute {
 			t.Errorf("while the LAM is away the status says %+v", s)
 		}
-		asked := r.asked()
 		r.pass(10 * time.Minute)
-		if r.asked() != asked {
-			t.Errorf("SCOM was asked %d times although nothing can be delivered", r.asked()-asked)
-		}
 		r.lam.set(func(l *fakeLAM) { l.away = false })
 		r.pass(10 * time.Minute)
 		r.end()
@@ -153,7 +152,7 @@ func TestALongOutageOfTheLAMIsToldAfterwards(t *testing.T) {
 }
 
 // While the LAM is away a console's connection must not hang with it.
-func TestAReadIsGivenUpWhenNobodyTakesItsRows(t *testing.T) {
+func TestRowsThatNobodyTakesAreCountedAndReadAgain(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, nil)
 		for n := range 5000 {
@@ -162,14 +161,19 @@ func TestAReadIsGivenUpWhenNobodyTakesItsRows(t *testing.T) {
 		r.lam.away = true
 		r.begin()
 		r.pass(time.Hour)
-		if n := len(r.scom.polls); n != 1 { // the date
-			t.Errorf("%d answers were read to their end although nobody takes the rows", n)
+		if asked, answered := r.scom.questions(); asked > answered+1 {
+			t.Errorf("%d questions, %d of them answered to the end", asked, answered)
 		}
-		if s := r.p.Status(); s.Undelivered > batchCount*r.cfg.MaxBatchEvents {
-			t.Errorf("%d versions are held in memory, more than %d batches", s.Undelivered, batchCount)
+		if n := len(r.p.queuedChanges()); n > batchCount*r.cfg.MaxBatchEvents {
+			t.Errorf("%d events are held in memory, more than %d batches", n, batchCount)
+		}
+		r.scom.set(5000, 0, 0)
+		r.pass(2 * time.Second)
+		if s := r.p.Status(); s.Undelivered != 5001 || s.MoreWaiting || len(r.p.Waiting()) != 5001 {
+			t.Errorf("%d wait (or more: %t), and %d are listed; want exactly 5001", s.Undelivered, s.MoreWaiting, len(r.p.Waiting()))
 		}
 		r.lam.set(func(l *fakeLAM) { l.away = false })
-		for end := time.Now().Add(10 * time.Minute); len(r.lam.taken()) < 5000 && time.Now().Before(end); {
+		for end := time.Now().Add(10 * time.Minute); len(r.lam.taken()) < 5001 && time.Now().Before(end); {
 			r.pass(time.Second)
 		}
 		r.pass(time.Second)
@@ -187,12 +191,13 @@ func TestASlowLAMCostsSCOMNothing(t *testing.T) {
 			for n := range 1000 {
 				r.scom.setAt(n, 0, r.scom.now().Add(-time.Hour), 0)
 			}
+			r.scom.setAt(1000, 0, r.scom.now().Add(-time.Minute), 0) // polls overlap only with this one
 			r.scom.perPoll = time.Second
 			r.lam.slow = slow
 			r.begin()
 			r.pass(1000 / 50 * slow)
-			if asked, answered := r.scom.questions(); asked > answered || asked > 10 {
-				t.Errorf("%d questions, %d of them answered to the end", asked, answered)
+			if used := r.scom.meter.take(); used.rows > 1100 {
+				t.Errorf("SCOM has served %d rows", used.rows)
 			}
 			r.pass(2 * time.Minute)
 			r.end()

@@ -53,7 +53,7 @@ func TestTheFilterIsCountedByAlertAndNotByRow(t *testing.T) {
 
 func TestTheFiltersMemoryForgetsWhatSCOMShowsNoLonger(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		p := New(Defaults(), Deps{Ledger: newState().ledger(), Encoder: &fakeEncoder{}})
+		p := New(Defaults(), Deps{Mirror: idleMirror(), Ledger: newState().ledger(), Encoder: &fakeEncoder{}})
 		watches := &newTerm(p).reader.watched
 		filter := func(w *watch) {
 			w.seenAt = alert.MillisOf(time.Now())
@@ -62,7 +62,7 @@ func TestTheFiltersMemoryForgetsWhatSCOMShowsNoLonger(t *testing.T) {
 		for n := range 1000 {
 			watches.edit(id(n), filter)
 			watches.edit(id(0), filter) // shown again and again
-			watches.sweep()
+			watches.dropUnseen()
 			<-time.After(time.Minute)
 		}
 		if counted := p.Status().Filter.Filtered; len(watches.onlyFiltered) > 300 || counted != 1000 {

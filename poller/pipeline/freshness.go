@@ -25,19 +25,19 @@ type freshnessDeadlines struct{ behind, overdue time.Time }
 // poll has not caught up with SCOM. They are also zero while the destination may lack other
 // changes, such as those that only a check of all open alerts finds.
 func (r *reader) currentDeadlines(pollStart time.Time) freshnessDeadlines {
-	incomplete := r.reconciler.passRequired || r.rereads.mayBeOverdue ||
+	incomplete := r.awaitsReconcile() || r.rereads.mayBeOverdue ||
 		r.pipeline.firing.isIncomplete() || r.reconciler.overdue
-	if !r.upToDate() || r.window.Progress().LastFull.IsZero() || incomplete {
+	if !r.upToDate() || r.feed.Progress().LastFull.IsZero() || incomplete {
 		return freshnessDeadlines{}
 	}
-	interval := r.cadence.interval
+	interval := r.pollInterval
 	limit := maxDeliveryDelay
 	if interval > maxUsualPollInterval {
 		limit += interval
 	}
 	// Only a full poll proves completeness. A fast poll reads just the newest changes, and may miss
 	// rows that SCOM returns late.
-	completeUpTo := r.window.Progress().LastFull
+	completeUpTo := r.feed.Progress().LastFull
 	if late := r.rereads.undeliveredSince; !late.IsZero() && late.Before(completeUpTo) {
 		completeUpTo = late
 	}

@@ -1,11 +1,14 @@
 package pipeline
 
 import (
+	"context"
+	"errors"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/mirror"
 )
 
 // Metrics holds the Prometheus metrics of all pipelines of a process.
@@ -95,11 +98,25 @@ func (m *Metrics) rowCounters(stream string) rowCounters {
 	}
 }
 
-// observePoll counts a poll. It observes the duration only for successful polls of alerts. Polls of
-// SCOM's events are left out, because that metric has no stream label.
-func (m *Metrics) observePoll(stream, outcome string, took time.Duration) {
-	m.polls.WithLabelValues(stream, outcome).Inc()
-	if outcome == "ok" && stream == StreamAlerts {
+// ObserveQuery counts a query to SCOM that has returned err. It observes the duration only for successful
+// queries of alerts. SCOM's events are left out, because that metric has no stream label.
+func (m *Metrics) ObserveQuery(ctx context.Context, stream string, err error, took time.Duration) {
+	m.polls.WithLabelValues(stream, pollOutcomeLabel(ctx, err)).Inc()
+	if err == nil && stream == StreamAlerts {
 		m.pollDuration.Observe(took.Seconds())
 	}
+}
+
+// pollOutcomeLabel returns the metrics' outcome label for a poll that returned err.
+func pollOutcomeLabel(ctx context.Context, err error) string {
+	if err == nil {
+		return "ok"
+	}
+	if f, ok := alert.FaultOf(err); ok {
+		return f.Class.String()
+	}
+	if ctx.Err() != nil || errors.Is(err, mirror.ErrBacklog) {
+		return "cancelled"
+	}
+	return "transport"
 }

@@ -10,18 +10,6 @@ import (
 	"scomconnector/poller/ledger"
 )
 
-// Source reads alerts from SCOM. Calls may be concurrent, and block until ctx ends or the Source's
-// own timeouts expire.
-//
-// Poll sends one query to one SCOM web console, and calls the callback for each returned row. Rows
-// are unordered, and an id may occur twice. Poll returns a Response only if it has read the whole
-// response. Otherwise it returns an *alert.Fault, the callback's error, or ctx's error. The Source
-// chooses the console, logs on, and fails over to another console. The caller decides how often to
-// poll.
-type Source interface {
-	Poll(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Response, error)
-}
-
 // Workflows caches each alert's workflow, which is SCOM's term for the rule or monitor that raised
 // the alert. All pipelines share it. It is safe for concurrent use, and only LookUpWorkflows
 // blocks. If the argument knowledge is true, a workflow includes its knowledge article.

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -9,20 +10,30 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/ledger"
-	"scomconnector/poller/share"
 )
 
 const (
-	// blockedTimeout is how long a query may wait for a destination that is down. It is
-	// short because the connection to SCOM stays open meanwhile.
+	// blockedTimeout is how long the reader waits for a destination that is down. It is short because
+	// a query may be waiting for the reader.
 	blockedTimeout = 5 * time.Second
-	// slowTimeout is how long a query may wait for a destination that is up but slow. It
+	// slowTimeout is how long the reader waits for a destination that is up but slow. It
 	// is long because giving up means querying the same rows again.
 	slowTimeout = 2 * time.Minute
 	// maxParkedPerBatch limits the parked entries (undeliverable rows, kept for an operator) in a
 	// batch, so that its commit stays small.
 	maxParkedPerBatch = 16
 )
+
+// All pipelines that get the same rows divide these limits among them, so that memory does not grow with
+// their number. Up to four pipelines get the default batch size.
+const (
+	sharedBatchEvents = 2000
+	sharedBatchBytes  = 4 << 20
+	minBatchEvents    = 100 // smaller batches slow down a backlog
+)
+
+// errStuck says that the sender has not taken a batch in time.
+var errStuck = errors.New("the destination does not accept what was read")
 
 // batcher collects the reader's events into batches and passes them to the sender. The
 // number of batches is fixed, so a slow sender blocks the reader.
@@ -35,14 +46,13 @@ type batcher struct {
 	queue    *queue
 	gate     *gate // shut while the sender cannot accept events
 
-	current       *batch        // the batch being filled, or nil
-	seq           uint64        // sequence number of the newest batch
-	lastHadResult bool          // the last flush included a pollResult
-	blockedFor    time.Duration // time that the current query has waited for the sender
+	current       *batch // the batch being filled, or nil
+	seq           uint64 // sequence number of the newest batch
+	lastHadResult bool   // the last flush included a pollResult
 }
 
 // ensureBatch makes sure that b.current is set, waiting for a free batch if necessary.
-// It returns share.ErrStuck if that wait times out.
+// It returns errStuck if that wait times out.
 func (b *batcher) ensureBatch(ctx context.Context) error {
 	if b.current != nil {
 		return nil
@@ -50,7 +60,7 @@ func (b *batcher) ensureBatch(ctx context.Context) error {
 	select {
 	case b.current = <-b.queue.free:
 	default:
-		if err := b.waitForFreeBatch(ctx); err != nil {
+		if err := b.waitForSender(ctx, b.queue.free, nil, work{}); err != nil {
 			return err
 		}
 	}
@@ -104,10 +114,15 @@ func (b *batcher) moveToNextBatch(ctx context.Context, start int) error {
 	return nil
 }
 
-// flushIfFull flushes the current batch if it has reached limit, MaxBatchEvents or MaxBatchBytes.
-func (b *batcher) flushIfFull(ctx context.Context, limit share.BatchSize) error {
-	maxEvents := min(b.pipeline.cfg.MaxBatchEvents, limit.Events)
-	maxBytes := min(b.pipeline.cfg.MaxBatchBytes, limit.Bytes)
+// flushIfFull flushes the current batch if it has reached its limits. sharers is how many pipelines get
+// the same rows.
+func (b *batcher) flushIfFull(ctx context.Context, sharers int) error {
+	maxEvents := b.pipeline.cfg.MaxBatchEvents
+	maxBytes := b.pipeline.cfg.MaxBatchBytes
+	if sharers > 1 {
+		maxEvents = min(maxEvents, max(sharedBatchEvents/sharers, minBatchEvents))
+		maxBytes = min(maxBytes, sharedBatchBytes/sharers)
+	}
 	if len(b.current.events) >= maxEvents || b.current.size() >= maxBytes {
 		return b.flush(ctx, nil)
 	}
@@ -115,13 +130,11 @@ func (b *batcher) flushIfFull(ctx context.Context, limit share.BatchSize) error 
 }
 
 // flush passes the current batch to the sender, unless it is empty. If result is not nil, the
-// sender commits the result's cursor after the batch is delivered. flush fails only if ctx is
-// canceled.
+// sender commits the result's cursor after the batch is delivered. After errStuck, the batch is still the
+// current one.
 func (b *batcher) flush(ctx context.Context, result *pollResult) error {
 	// If the sender has not picked up the previous poll yet, keep the batch open for the next
-	// poll's rows. If every poll used up a batch, a slow destination would block the reader. The
-	// reader would then lag behind the other pipelines, and could never share a query with them
-	// again.
+	// poll's rows. If every poll used up a batch, a slow destination would block the reader.
 	if result != nil && result.skippable && b.lastHadResult && len(b.queue.work) > 0 {
 		return ctx.Err()
 	}
@@ -130,18 +143,22 @@ func (b *batcher) flush(ctx context.Context, result *pollResult) error {
 	if b.current != nil && !b.current.empty() {
 		b.current.seal()
 		w.batch = b.current
-		b.current = nil
 	}
 	if w.batch == nil && w.result == nil {
 		return ctx.Err()
 	}
 	select {
 	case b.queue.work <- w:
-		b.lastHadResult = result != nil
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
+	default:
+		if err := b.waitForSender(ctx, nil, b.queue.work, w); err != nil {
+			return err
+		}
 	}
+	if w.batch != nil {
+		b.current = nil
+	}
+	b.lastHadResult = result != nil
+	return nil
 }
 
 // addRecordOnly adds a version that is committed to the delivered map (each alert's last handled
@@ -189,49 +206,27 @@ func (b *batcher) park(ctx context.Context, counter prometheus.Counter, entry Pa
 	return nil
 }
 
-// waitForFreeBatch blocks until the sender releases a batch. It returns share.ErrStuck
-// after blockedTimeout if the destination is down, and otherwise after slowTimeout.
-func (b *batcher) waitForFreeBatch(ctx context.Context) error {
+// waitForSender blocks until it has taken the next batch from free, or has put w into out. One of the
+// two channels is nil. It returns errStuck after blockedTimeout if the destination is down, and otherwise
+// after slowTimeout.
+func (b *batcher) waitForSender(ctx context.Context, free <-chan *batch, out chan<- work, w work) error {
 	b.pipeline.live.queueFull.Store(true)
 	defer b.pipeline.live.queueFull.Store(false)
 	start := time.Now()
-	defer func() { b.blockedFor += time.Since(start) }()
-
 	ticker := time.NewTicker(blockedTimeout)
 	defer ticker.Stop()
 	for {
 		select {
-		case b.current = <-b.queue.free:
+		case b.current = <-free:
+			return nil
+		case out <- w:
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-ticker.C:
 		}
 		if !b.gate.isOpen() || time.Since(start) >= slowTimeout {
-			return share.ErrStuck
+			return errStuck
 		}
-	}
-}
-
-// waitForSender blocks until the sender has released all batches. It is called after
-// share.ErrStuck, so that the repeated query does not block again after one batch.
-func (b *batcher) waitForSender(ctx context.Context) {
-	b.pipeline.live.queueFull.Store(true)
-	defer b.pipeline.live.queueFull.Store(false)
-
-	var idle []*batch
-	if b.current != nil {
-		idle = append(idle, b.current)
-		b.current = nil
-	}
-	for len(idle) < batchCount && ctx.Err() == nil {
-		select {
-		case free := <-b.queue.free:
-			idle = append(idle, free)
-		case <-ctx.Done():
-		}
-	}
-	for _, free := range idle {
-		b.queue.free <- free // never blocks: the channel has room for all batches
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
-	"scomconnector/poller/window"
+	"scomconnector/poller/mirror"
 )
 
 // maxNewErrorAge is how old an alert of severity Error may be, and still use the entries of the
@@ -20,21 +20,18 @@ const maxNewErrorAge = time.Hour
 type capacity struct {
 	pipeline *Pipeline
 	log      hclog.Logger
-	clock    *clock
+	clock    *mirror.Clock
 	inFlight *inFlight
 
-	// The fields below are reset when a query begins. They describe how the query's rows have
-	// fitted into the delivered map.
+	// These two describe how the rows since the last replay have fitted into the delivered map.
 	oldestOverflow alert.Millis // LastModified of the oldest row that did not fit; zero if all did
 	full           bool         // a row did not fit, and even the entries reserved for errors are used up
-	free           int          // at least this many more alerts fit; recounted when it runs low
+
+	free int // at least this many more alerts fit; recounted when it runs low
 }
 
 // admit reserves an entry for an alert that is not in the delivered map yet, and reports whether it
 // could. In a pipeline of alerts, only recent alerts of severity Error may use the last entries.
-//
-// Known limit: if the map fills up during a new destination's first read of all open alerts, every
-// poll repeats that long read, which delays new errors.
 func (c *capacity) admit(a *alert.Alert, queryStart time.Time) bool {
 	// Try the unreserved entries first. That avoids reading the clock for each row of a large
 	// backlog.
@@ -44,13 +41,20 @@ func (c *capacity) admit(a *alert.Alert, queryStart time.Time) bool {
 	modified := alert.MillisOf(a.LastModified)
 	isEvent := c.pipeline.cfg.Stream == StreamEvents
 	isNewError := a.Severity == alert.Error && !a.Closed() &&
-		cmp.Or(c.clock.now(), alert.MillisOf(queryStart)).Sub(modified) <= maxNewErrorAge
+		cmp.Or(c.clock.Now(), alert.MillisOf(queryStart)).Sub(modified) <= maxNewErrorAge
 	if (isEvent || isNewError) && c.reserve() {
 		return true
 	}
 	c.oldestOverflow = alert.Oldest(c.oldestOverflow, modified)
 	c.full = c.full || c.free <= 0
 	return false
+}
+
+// keepFindings returns a function that restores oldestOverflow and full. A query by ID has its own
+// retries, so its rows must not prompt a replay.
+func (c *capacity) keepFindings() (restore func()) {
+	oldest, full := c.oldestOverflow, c.full
+	return func() { c.oldestOverflow, c.full = oldest, full }
 }
 
 // reserve reserves an entry in the delivered map, and reports whether one was free.
@@ -95,20 +99,44 @@ func (c *overflow) remember(row *row) {
 	}
 }
 
-// onResponse handles a complete response. It returns the time up to which the delivered map may
-// forget closed alerts, or zero. oldestOverflow is the time of the oldest row that did not fit, or
-// zero.
-func (c *overflow) onResponse(kind window.Kind, oldestOverflow, newest alert.Millis, watches *watched) alert.Millis {
-	switch {
-	case kind == window.KindFast:
-	case oldestOverflow == 0:
-		c.active = false
-	case !c.active: // the next full read remembers the closes
-		c.active = true
-	case !watches.isFull():
-		return newest.Add(forgetMargin) // the delivered map has nothing newer yet
+// replayPauseFactor spaces out the replays while new errors still fit into the delivered map. The pause
+// is this multiple of the last replay's duration, and the polls in between return those errors.
+const replayPauseFactor = 20
+
+// limitCursorToOverflow keeps the result's cursor before the rows that have not fitted into the delivered
+// map, and plans their replay. Alerts are read up to the present first, in order to reach the newest
+// errors. Later events must wait, or they could take the room that the earlier ones need.
+func (r *reader) limitCursorToOverflow(result *pollResult, poll *mirror.Polled) {
+	oldest := r.capacity.oldestOverflow
+	progress := r.feed.Progress()
+	if oldest == 0 {
+		if progress.UpToDate && !r.isPaused() {
+			r.overflow.active = false
+			r.replay.beganAt = time.Time{}
+			r.capacity.reportStatus()
+		}
+		return
 	}
-	return 0
+
+	r.capacity.reportStatus()
+	from := r.replay.from
+	result.position.Started = result.position.Started && from.Started
+	result.position.Cursor = min(result.position.Cursor, oldest-1)
+	isEvents := r.pipeline.cfg.Stream == StreamEvents
+	if !r.replay.dueAt.IsZero() || r.isPaused() || !progress.UpToDate && !isEvents {
+		return
+	}
+
+	from.Cursor = max(from.Cursor, result.position.Cursor) // the delivered map may forget older closes
+	if r.overflow.active && !r.watched.isFull() {          // the watches have had a whole replay to remember the closes
+		result.forgetBefore = max(poll.Newest, progress.Newest).Add(forgetMargin)
+	}
+	r.overflow.active = true
+	pause := time.Since(cmp.Or(r.replay.beganAt, poll.StartedAt))
+	if !r.capacity.full {
+		pause *= replayPauseFactor
+	}
+	r.replay.dueAt = time.Now().Add(max(pause, r.pipeline.cfg.LowerBackoff))
 }
 
 // reportStatus shows in the status whether the delivered map is full. Changes of alerts in the map

@@ -28,7 +28,7 @@ func (r *reader) encodeEvent(ctx context.Context, row *row) error {
 		return err
 	}
 	r.updateWatch(row)
-	return r.batcher.flushIfFull(ctx, r.member.BatchSize())
+	return r.batcher.flushIfFull(ctx, r.query.Feeds)
 }
 
 // appendEvent adds an encoded event to the current batch. buf must be the result of batcher.buffer
@@ -40,7 +40,7 @@ func (r *reader) appendEvent(ctx context.Context, buf []byte, row *row) error {
 		return err
 	}
 
-	_, requested := r.sendRequests.querying[row.ID]
+	_, requested := r.query.requested[row.ID]
 	r.annotateEvent(event, row, requested)
 	if !event.Reminder {
 		r.pipeline.live.read.Add(1)
@@ -106,7 +106,7 @@ func (r *reader) dueAt(row *row) alert.Millis {
 		return due
 	}
 	if mute := r.query.mutes.lastPeriod(row.Alert, r.query.start); mute.ID != "" && !mute.End.After(r.query.start) {
-		return max(due, r.clock.at(mute.End))
+		return max(due, r.clock.At(mute.End))
 	}
 	return due
 }
@@ -130,7 +130,7 @@ func (r *reader) knownForClose(id alert.ID) (known decide.Known) {
 // selectForClosing allows it. If the alert's key at the destination is unknown, a close would open
 // a new alert there instead. In that case an entry is parked (stored for an operator) that requests
 // a manual close.
-func (r *reader) closeVanished(ctx context.Context, p *reconcilePass) error {
+func (r *reader) closeVanished(ctx context.Context, p *comparison) error {
 	vanished := r.reconciler.vanished
 	var manual []alert.Version
 	gone := vanished.selectForClosing(p)
@@ -172,5 +172,5 @@ func (r *reader) closeVanishedAlert(ctx context.Context, v alert.Version, w *wat
 	}
 	r.overflow.remember(row)
 	w.sent = nil
-	return true, r.batcher.flushIfFull(ctx, r.member.BatchSize())
+	return true, r.batcher.flushIfFull(ctx, r.query.Feeds)
 }

@@ -7,10 +7,6 @@ import (
 )
 
 const (
-	// missingGroupTimeout is how long the cursor (the reading position) stands still when SCOM
-	// cannot find one of the configured groups. The wait is needed because a transient error of a
-	// web console can look like a missing group.
-	missingGroupTimeout = 30 * time.Second
 	// computerListTimeout is how long after the pipeline's start keepsEarlierDecision skips rows
 	// while SCOM's list of computers is unavailable. That is enough for five attempts to read the
 	// list. The wait must end, because some consoles may never return the list, and a skipped alert
@@ -18,24 +14,14 @@ const (
 	computerListTimeout = 20 * time.Minute
 )
 
-// awaitsMissingRows reports whether a poll's response is incomplete, so that the cursor must not
-// advance yet. It also updates the status of hosts and missing groups.
-func (r *reader) awaitsMissingRows(resp alert.Response) bool {
-	r.onHostStatus(resp.HostStatus)
-	return r.awaitsGroups(resp.MissingGroups) || resp.Incomplete
-}
-
-// awaitsGroups puts the names of the missing groups into the status, and reports whether the cursor
-// must still wait for those groups.
-func (r *reader) awaitsGroups(missing string) (waits bool) {
+// reportMissingGroups puts the names of the SCOM groups that a poll has not found into the status.
+func (r *reader) reportMissingGroups(missing string) {
 	r.pipeline.live.set(func(s *Status) {
 		if s.MissingGroups != missing {
 			s.MissingGroups = missing
 			s.MissingGroupsChangedAt = time.Now()
 		}
-		waits = missing != "" && time.Since(s.MissingGroupsChangedAt) < missingGroupTimeout
 	})
-	return waits
 }
 
 // onHostStatus stores the state of SCOM's list of computers, from which the hosts of alerts are
@@ -57,7 +43,7 @@ func (r *reader) onHostStatus(status alert.HostStatus) {
 	watchersAreBack := r.hostStatus != nil && r.hostStatus.WatchersFault != "" && status.WatchersFault == ""
 	if hostsChanged || skippedRowsDue || watchersAreBack {
 		r.keptEarlierDecision = false
-		r.reconciler.requirePass()
+		r.reconciler.require()
 	}
 	r.hostStatus = &status
 	r.pipeline.live.set(func(s *Status) { s.HostStatus = status })

@@ -53,20 +53,20 @@ type readStart struct {
 	selectionChanged bool         // Filter, Groups or Computers differ from the previous pipeline's
 }
 
-// setTimes computes the times and the mutes that rows are compared with. It is called once per query,
-// because doing so for each row would slow down the processing of large responses by half.
+// setTimes computes the times and the mutes that rows are compared with. It is called once per chunk of
+// rows, because doing so for each row would slow down the processing of large responses by half.
 func (r *reader) setTimes() {
-	if r.clock.now() != 0 {
+	if r.clock.Now() != 0 {
 		// Convert the time of the ledger's last data loss to SCOM's clock. Never lower the result:
 		// if SCOM's clock was set back since the loss, a new conversion would be too early.
-		r.lastDataLoss = max(r.lastDataLoss, r.clock.at(r.pipeline.ledger.LastDataLoss()))
+		r.lastDataLoss = max(r.lastDataLoss, r.clock.At(r.pipeline.ledger.LastDataLoss()))
 	}
 	r.query.times = decide.Times{
-		QueryStart:          r.clock.now(),
-		Floor:               r.window.Position().Floor,
-		FirstLookbackFrom:   r.window.Progress().FirstLookbackFrom,
-		EarliestRead:        r.window.EarliestRead(),
-		PipelineStart:       r.clock.at(r.start.startedAt),
+		QueryStart:          r.query.Date,
+		Floor:               r.feed.Bookmark().Floor,
+		FirstLookbackFrom:   r.feed.Progress().FirstLookbackFrom,
+		EarliestRead:        r.feed.EarliestRead(),
+		PipelineStart:       r.clock.At(r.start.startedAt),
 		EarliestReadAtStart: r.start.earliestRead,
 		EvaluatedUpTo:       r.start.evaluatedUpTo,
 		LastDataLoss:        cmp.Or(r.lastDataLoss, alert.MillisOf(r.pipeline.ledger.LastDataLoss())),
@@ -81,8 +81,8 @@ func (r *reader) setTimes() {
 		policy:    &r.pipeline.policy,
 		times:     &r.query.times,
 		now:       r.query.start,
-		scomNow:   cmp.Or(r.query.times.QueryStart, alert.MillisOf(r.query.start)),
-		clockLead: r.maxClockLead,
+		scomNow:   r.scomNow(),
+		clockLead: r.clock.MaxLead(),
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/mirror"
 )
 
 // lateRows counts the rows that SCOM returns late, that is, long after their LastModified. The
@@ -62,19 +63,19 @@ func (l *lateRows) classify(lateness, limit time.Duration) latenessCause {
 // have just joined one of the configured SCOM groups.
 func (r *reader) measureLateness(row *row) (lateness time.Duration) {
 	mayHaveJoinedGroup := r.pipeline.cfg.HasGroups && !row.committed.Exists()
-	if !r.query.isLivePoll || row.watch.reread != nil || row.known.Last.NeedsResend() || mayHaveJoinedGroup {
+	if r.query.Origin != mirror.FromPoll || row.watch.reread != nil || row.known.Last.NeedsResend() || mayHaveJoinedGroup {
 		return 0
 	}
 
 	v := row.Version()
-	now := r.clock.now()
+	now := r.clock.Now()
 	limit := (r.pipeline.cfg.Overlap + r.pipeline.cfg.SettleDelay) / 2
 	if now <= v.LastModified {
 		r.lateRows.classify(0, limit)
 		return 0
 	}
 	age := now.Sub(v.LastModified)
-	lateness = max(age-r.window.UnpolledFor(v.LastModified, time.Now()), 0)
+	lateness = max(age-r.query.Window.UnpolledFor(v.LastModified, time.Now()), 0)
 	if r.pipeline.cfg.Stream == StreamAlerts {
 		r.pipeline.metrics.lateness.Observe(lateness.Seconds())
 	}

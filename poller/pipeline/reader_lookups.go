@@ -15,8 +15,7 @@ import (
 
 // A lookup fetches an alert's workflow (its rule or monitor) from SCOM. A row that needs its
 // workflow waits in reader.rereads, the list of alerts that are to be read again by ID. The lookup
-// runs in the background, so that it delays neither other rows nor the pipelines that share the
-// query.
+// runs in the background, so that it delays no other row.
 
 const (
 	// maxCachedRowAge is how long a row that waits for its lookup may be reused from memory. That
@@ -42,6 +41,7 @@ type lookup struct {
 	change        *alert.Change      // the waiting change, as the status lists it; never modified
 	row           *alert.Alert       // the last returned row; nil if it must be read again
 	ignoresGroups bool               // the row came from a query that was not limited to Config.Groups
+	isStale       bool               // see queryState
 	// urgent is true if the lookup is for a new change, and goes ahead of lookups for older alerts.
 	urgent  bool
 	resumed bool // the row no longer waits for the lookup
@@ -138,7 +138,7 @@ func (r *reader) planLookup(row *row) {
 		if row.known.FilterNeedsLookup { // an alert that the Filter rejects needs no knowledge article
 			need = r.pipeline.workflowNeeds.Filter
 		}
-		justChanged := r.query.isLivePoll && (ended || action == decide.AwaitLookup)
+		justChanged := r.query.Plan.Kind.IsRegular() && (ended || action == decide.AwaitLookup)
 		opensSoon := action == decide.AwaitLookupBriefly && !ended
 		r.requestLookup(row, need, action == decide.Hold || opensSoon || justChanged)
 	case entry != nil && !slices.Contains(r.sendRequests.due, row.ID):
@@ -164,8 +164,8 @@ func (r *reader) noteLookupOutcome(row *row) {
 
 	filteredAfterLookup := action == decide.Filtered && r.pipeline.workflowNeeds.Filter != alert.NeedNothing &&
 		!row.known.FilterNeedsLookup
-	if raised := alert.MillisOf(row.TimeAdded); filteredAfterLookup && raised > r.window.EarliestRead() {
-		r.lookups.evaluatedUpTo = max(r.lookups.evaluatedUpTo, min(raised, r.clock.now().Add(decide.MaxClockError)))
+	if raised := alert.MillisOf(row.TimeAdded); filteredAfterLookup && raised > r.feed.EarliestRead() {
+		r.lookups.evaluatedUpTo = max(r.lookups.evaluatedUpTo, min(raised, r.clock.Now().Add(decide.MaxClockError)))
 	}
 }
 
@@ -209,14 +209,14 @@ func (r *reader) requestLookup(row *row, need alert.WorkflowNeed, urgent bool) {
 	entry.change = &alert.Change{Version: row.Version(), Facts: r.pipeline.record.Facts(row.Alert)}
 	entry.returnedAt = time.Now()
 	entry.ignoresGroups = r.query.ignoresGroups
+	entry.isStale = r.query.isStale
 	entry.urgent = urgent
 	entry.resumed = false
 	all.cacheRow(entry, row.Alert)
 }
 
-// advanceLookups resumes the rows whose wait is over, and starts the calls that are due. It reports
-// whether a query should follow at once.
-func (r *reader) advanceLookups(ctx context.Context) (queryNow bool) {
+// advanceLookups resumes the rows whose wait is over, and starts the calls that are due.
+func (r *reader) advanceLookups(ctx context.Context) {
 	all := &r.lookups
 	now := time.Now()
 	var ready, urgent, others []*lookup
@@ -262,9 +262,10 @@ func (r *reader) advanceLookups(ctx context.Context) (queryNow bool) {
 	all.list = remaining
 	r.startLookupCall(ctx, urgent, &all.urgentCalls, maxUrgentLookupCalls)
 	r.startLookupCall(ctx, others, &all.otherCalls, 1)
-	queryNow = len(ready) > 0 && r.resumeWaitingRows(ctx, ready)
+	if len(ready) > 0 {
+		r.resumeWaitingRows(ctx, ready)
+	}
 	r.reportLookups()
-	return queryNow
 }
 
 // startLookupCall starts one call to SCOM for up to MaxLookups of the due lookups, unless
@@ -306,16 +307,12 @@ func compareLookupsByVersion(a, b *lookup) int {
 	return cmp.Or(cmp.Compare(a.change.LastModified, b.change.LastModified), slices.Compare(a.ref.ID[:], b.ref.ID[:]))
 }
 
-// resumeWaitingRows processes the rows that have finished waiting for their lookups. It reports
-// whether a query is needed, because some rows must be reread or a send request is due.
-func (r *reader) resumeWaitingRows(ctx context.Context, ready []*lookup) (queryNow bool) {
-	// The destination may block the work below, and other pipelines must not wait for that.
-	r.member.SetInStep(false)
-	r.query.start = time.Now()
+// resumeWaitingRows processes the rows that have finished waiting for their lookups, or makes their
+// rereads due.
+func (r *reader) resumeWaitingRows(ctx context.Context, ready []*lookup) {
+	r.beginQuery(nil)
 	r.sendRequests.nextQueryAt = time.Time{}
-	r.capacity.free = 0
-	r.setTimes()
-	before := r.capacity
+	defer r.capacity.keepFindings()()
 
 	slices.SortFunc(ready, compareLookupsByVersion)
 	var err error
@@ -326,23 +323,16 @@ func (r *reader) resumeWaitingRows(ctx context.Context, ready []*lookup) (queryN
 			waiting.dueAt = r.query.start
 		}
 		if err != nil || !r.canReuseRow(entry) {
-			queryNow = queryNow || waiting.isForLookup()
 			continue
 		}
 		r.query.ignoresGroups = entry.ignoresGroups
+		r.query.isStale = entry.isStale
 		err = r.processRow(ctx, entry.row)
 		if !entry.resumed && entry.nextCallAt.IsZero() { // the knowledge article must be looked up next
 			retry.Wake(r.lookups.callDone)
 		}
 	}
-
-	// Restore the last poll's findings about alerts that did not fit into the delivered map (the
-	// size-limited store of sent versions). Processing these few rows must not change them.
-	r.capacity.oldestOverflow = before.oldestOverflow
-	r.capacity.full = before.full
-	_ = r.batcher.flush(ctx, nil) // fails only if ctx is canceled
-	r.inStep = r.inStep && time.Since(r.query.start) < maxInStepDelay
-	return queryNow || r.sendRequestsDue()
+	_ = r.batcher.flush(ctx, nil) // the next poll flushes again
 }
 
 // canReuseRow reports whether the lookup's cached row can be processed without reading the alert

@@ -57,7 +57,7 @@ func (r *reader) parkUnencodable(ctx context.Context, row *row, cause error) err
 	// Park each version only once. The exception is an alert that an operator has requested with
 	// the send command: that request is completed only by a commit, so the alert is parked again.
 	v := row.Version()
-	if r.sendRequests.querying == nil && r.pipeline.ledger.IsParked(versionKey(v)) {
+	if r.query.requested == nil && r.pipeline.ledger.IsParked(versionKey(v)) {
 		return nil
 	}
 	return r.batcher.park(ctx, r.counters.broken, ParkedEntry{

@@ -1,179 +1,76 @@
 package pipeline
 
 import (
-	"cmp"
 	"context"
-	"errors"
+	"fmt"
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/mirror"
 	"scomconnector/poller/window"
 )
 
-// fullReadPauseFactor spaces out full reads (polls of everything since the cursor) while their rows
-// do not all fit into the delivered map, the size-limited store of sent versions. The pause is this
-// multiple of the last read's duration.
-const fullReadPauseFactor = 20
+// onPolled ends a poll. If the poll is complete, its cursor goes to the sender, behind its rows.
+func (r *reader) onPolled(ctx context.Context, poll *mirror.Polled) {
+	if r.polling == poll.Query {
+		r.decideLastRows(ctx, r.lastRows.ofPoll)
+	}
+	r.polling = nil
+	r.lastRows.ofPoll = nil
+	r.commitBaselines(ctx)
 
-// poll runs the query that r.window, the planner of time ranges, chooses next, and passes the rows
-// and the new cursor to the sender. It returns the pause before the next step.
-func (r *reader) poll(ctx context.Context, start time.Time) time.Duration {
-	plan := r.window.Next(start, r.clock.now())
-	dateOnly := r.needsClockQuery()
-	if dateOnly {
-		plan = window.DatePlan
-	}
-	r.reportPhase(plan)
-	r.query.isLivePoll = plan.Kind == window.KindFull || plan.Kind == window.KindFast
-	defer func() { r.query.isLivePoll = false }()
-
-	readBefore := r.pipeline.live.read.Load()
-	rows := polledRows{plan: plan}
-	resp, took, err := r.runPollQuery(ctx, &rows, dateOnly)
-	if err != nil {
-		return r.handlePollError(ctx, plan, took, err)
-	}
-	// If SCOM's clock was set back, the range of this query may have started too
-	// late. Do not advance the cursor.
-	if r.syncClock(resp) || dateOnly {
-		return took
-	}
-	// The reader catches up in slices, which are short time ranges. If a slice finds no recent
-	// changes, the window reads all the remaining time in one query, called a leap. The leap
-	// follows without a pause, because the slice has brought nothing new.
-	leapsNext := r.window.DecideLeap(plan, r.query.newestModified, cmp.Or(resp.ServerDate, alert.MillisOf(start)))
-	// If the response is incomplete, send the rows that we got and repeat the query.
-	if len(plan.Query.IDs) == 0 && r.awaitsMissingRows(resp) {
-		r.endOutage(time.Now())
-		_ = r.batcher.flush(ctx, nil) // fails only if ctx is canceled
-		if leapsNext {
-			return 0
-		}
-		return max(r.pipeline.cfg.MinCycle, time.Second, took)
-	}
-
-	r.advanceWindow(&rows, resp, start)
-	if plan.Kind == window.KindProbe {
-		r.onProbeSucceeded()
-		return took // the next step retries the failed query, or a smaller query
-	}
-	r.onPollSucceeded(plan)
-
-	newChanges := r.pipeline.live.read.Load() - readBefore
-	pause := r.pauseAfterPoll(plan, r.query.timing, resp.Rows, newChanges)
-	if leapsNext {
-		pause = 0
-	}
-
-	if r.flushPoll(ctx, r.newPollResult(plan, start, pause)) != nil {
-		return 0
-	}
-	r.capacity.reportStatus()
-	r.watched.sweep()
-	if r.query.isLivePoll && newChanges < minStormBatch {
-		// Release the memory that a storm of alerts has left behind.
-		r.batcher.queue.trim()
-		r.inFlight.trim()
-	}
-
-	if overflowPause, throttled := r.throttleOnOverflow(plan, took); throttled {
-		return overflowPause
-	}
-	if r.upToDate() && !plan.Kind.CatchingUp() {
-		r.pipeline.live.setPhase(PhaseIdle, "")
-	}
-	return pause
-}
-
-// runPollQuery runs the query of rows.plan. Rows are batched and sent while the response is
-// streaming. dateOnly is true if the query only refreshes the estimate of SCOM's clock (see
-// needsClockQuery).
-func (r *reader) runPollQuery(ctx context.Context, rows *polledRows, dateOnly bool) (alert.Response, time.Duration, error) {
-	plan := rows.plan
-	overflowBefore := r.capacity.oldestOverflow
-	resp, took, err := r.runQuery(ctx, r.requestFor(plan), rows.add)
-	if dateOnly {
-		r.clockQueriedAt = time.Now().Add(took)
-	} else if plan.Kind == window.KindDate {
-		r.clockQueriedAt = time.Now()
-	}
-
-	// Some rows of earlier polls may not have fitted into the delivered map. A failed or partial
-	// query may not return them again, so keep the time of the oldest one. While catching up, a
-	// pipeline of SCOM's events then repeats the same time range. A pipeline of alerts moves on, in
-	// order to reach the newest errors.
-	if err != nil || !plan.Kind.ReturnsAll() || r.window.IsMidCatchUp() {
-		r.capacity.oldestOverflow = alert.Oldest(r.capacity.oldestOverflow, overflowBefore)
-	}
-	return resp, took, err
-}
-
-// advanceWindow reports a complete response to the window, which moves the cursor.
-func (r *reader) advanceWindow(rows *polledRows, resp alert.Response, start time.Time) {
-	r.window.OnResponse(rows.plan, window.Response{
-		Date:            resp.ServerDate,
-		LocalTime:       alert.MillisOf(start),
-		FinishedAt:      r.query.timing.FinishedAt,
-		Rows:            resp.Rows,
-		Newest:          r.query.newestModified,
-		NewestSettled:   rows.newestSettled,
-		NewestPlausible: r.query.newestPlausible,
-		OldestOverflow:  r.capacity.oldestOverflow,
-		MapFull:         r.capacity.full,
-		OtherConsole:    resp.Console != r.retries.failedConsole,
-	}, start)
-}
-
-// onProbeSucceeded counts a successful probe, which is a query that only tests the console. It
-// schedules another probe if more are needed before the failed poll is retried.
-func (r *reader) onProbeSucceeded() {
-	r.retries.onProbeSucceeded()
-	if r.window.SomeQueriesSucceed() {
-		r.retries.resetBackoff()
-		if r.retries.needsAnotherProbe() {
-			r.window.ProbeAgain()
-		}
-	}
-}
-
-// onPollSucceeded ends any outage of SCOM, allows the next background query (a reconcile or a
-// reread by ID) to run, and reports the progress in the status.
-func (r *reader) onPollSucceeded(plan window.Plan) {
-	// A date-only query reads no alerts or groups, so it does not prove a recovery.
-	if plan.Kind != window.KindDate {
+	r.onServerDate(poll)
+	if poll.EndsOutage {
+		r.onHostStatus(poll.Response.HostStatus)
+		r.reportMissingGroups(poll.Response.MissingGroups)
 		r.endOutage(time.Now())
 	}
+	var result *pollResult
+	if poll.IsComplete {
+		r.onPollComplete(poll)
+		result = r.newPollResult(poll)
+	}
+	if !r.isPaused() {
+		r.pauseIfStuck(r.flushPoll(ctx, result))
+		r.releaseMemory(poll)
+	}
+	if r.capacity.oldestOverflow != 0 && r.pipeline.cfg.Stream == StreamEvents { // see limitCursorToOverflow
+		r.pause()
+	}
+	r.bookmark = r.feed.Bookmark()
+}
+
+// onPollComplete allows the next queries by ID, and reports the progress in the status.
+func (r *reader) onPollComplete(poll *mirror.Polled) {
+	r.pollInterval = poll.Interval
 	r.reconciler.polled = true
 	r.rereads.polled = true
 	r.pipeline.live.setReadUpTo(r.catchUpProgress())
+	r.reportCounted(poll)
 }
 
-// newPollResult returns the position that the sender commits once the poll's rows are delivered. It
-// also updates r.overflow, which lets a full delivered map forget closed alerts.
-func (r *reader) newPollResult(plan window.Plan, start time.Time, pause time.Duration) *pollResult {
-	pos := r.window.Position()
+// newPollResult returns the position that the sender commits once the poll's rows are delivered.
+func (r *reader) newPollResult(poll *mirror.Polled) *pollResult {
+	pos := r.feed.Bookmark()
 	result := &pollResult{
-		// Started stays false while a reconcile (a check of all open alerts) is still required.
-		// After a restart, the next pipeline then knows that it must run that check.
-		position:     Position{Started: pos.Started && !r.reconciler.passRequired, Cursor: pos.Cursor, Floor: pos.Floor},
+		position:     Position{Cursor: pos.Cursor, Floor: pos.Floor, EvaluatedUpTo: r.evaluatedUpTo()},
 		upToDate:     r.upToDate(),
-		startedAt:    start,
+		startedAt:    poll.StartedAt,
 		setBackCount: r.pipeline.setBacks.total(),
 	}
-	result.position.EvaluatedUpTo = r.evaluatedUpTo()
 	r.limitCursorToRereads(result)
-	result.deadlines = r.currentDeadlines(start)
-	if r.capacity.oldestOverflow == 0 || !r.window.IsMidCatchUp() {
-		result.forgetBefore = r.overflow.onResponse(plan.Kind, r.capacity.oldestOverflow,
-			max(r.query.newestModified, r.window.Progress().Newest), &r.watched)
-	}
-	result.skippable = r.inStep && r.query.isLivePoll && result.upToDate && result.forgetBefore == 0 &&
-		pause <= max(r.pipeline.cfg.MinCycle, blockedTimeout)
+	// Started stays false while a reconcile is still required. After a restart, the next pipeline then
+	// knows that it must run one.
+	result.position.Started = pos.Started && !r.awaitsReconcile()
+	r.limitCursorToOverflow(result, poll)
+	result.deadlines = r.currentDeadlines(poll.StartedAt)
+	result.skippable = poll.Origin == mirror.FromPoll && result.upToDate && result.forgetBefore == 0 &&
+		poll.Pause <= max(r.pipeline.cfg.MinCycle, blockedTimeout)
 	return result
 }
 
 // flushPoll adds the closes that an operator must make by hand, which are only committed, to the
-// current batch, and passes the batch and result to the sender.
+// current batch, and passes the batch and result to the sender. result may be nil.
 func (r *reader) flushPoll(ctx context.Context, result *pollResult) error {
 	if err := r.reconciler.vanished.commitManualCloses(ctx, r.batcher); err != nil {
 		return err
@@ -181,48 +78,104 @@ func (r *reader) flushPoll(ctx context.Context, result *pollResult) error {
 	return r.batcher.flush(ctx, result)
 }
 
-// throttleOnOverflow makes the reader poll less often while the delivered map is out of capacity.
-// If throttled is true, pause replaces the normal pause.
-func (r *reader) throttleOnOverflow(plan window.Plan, took time.Duration) (pause time.Duration, throttled bool) {
-	switch {
-	case r.capacity.oldestOverflow == 0:
-		r.window.SpaceFullReads(0)
-	case r.capacity.full || !r.window.Position().Started:
-		return max(r.pipeline.cfg.LowerBackoff, took), true
-	case plan.Kind == window.KindFull:
-		// The cursor cannot advance, so full reads keep growing. Space them out, and
-		// let the fast polls in between pick up new errors.
-		r.window.SpaceFullReads(fullReadPauseFactor * took)
-		return max(r.pipeline.cfg.MinCycle, took), true
+// releaseMemory drops outdated watches, and after a quiet poll the buffers that a storm has left behind.
+func (r *reader) releaseMemory(poll *mirror.Polled) {
+	r.watched.dropUnseen()
+	read := r.pipeline.live.read.Load()
+	if poll.Plan.Kind.IsRegular() && read-r.readBefore < minStormBatch {
+		r.batcher.queue.trim()
+		r.inFlight.trim()
 	}
-	return 0, false
+	r.readBefore = read
 }
 
-// errBacklog aborts a leap (one query for a long time range that seemed quiet) when that range
-// turns out to contain many changes.
-var errBacklog = errors.New("too many changes for one query")
+// onServerDate reports SCOM's clock, and has the stored cursor set back if that was ahead of it.
+func (r *reader) onServerDate(poll *mirror.Polled) {
+	p := r.pipeline
+	if resp := poll.Response; resp.ServerDate != 0 {
+		p.shared.observeAhead(poll.Ahead)
+		p.metrics.clockOffset.Set(-poll.Ahead.Seconds())
+		p.live.setWarning(warnNoDate, "")
+	} else if p.live.setWarning(warnNoDate,
+		"console "+resp.Console+" sends no Date header; the cursor has no settling time, only the overlap protects against late rows") {
+		r.log.Warn("the console sends no Date header", "console", resp.Console)
+	}
 
-// polledRows collects the facts about one poll's rows that the window needs.
-type polledRows struct {
-	plan             window.Plan
-	newestSettled    alert.Millis // greatest LastModified up to plan.SettledUpTo
-	rowsInQuietRange int          // rows in the time range that a leap expects to be quiet
+	if poll.SetBackTo != 0 {
+		p.setBacks.add(poll.SetBackTo)
+		r.lookups.evaluatedUpTo = min(r.lookups.evaluatedUpTo, poll.SetBackTo)
+	}
+	if poll.NeedsSweep {
+		r.reconciler.require()
+	}
 }
 
-// add takes account of one row. It returns errBacklog if a leap has returned too many rows.
-func (p *polledRows) add(row alert.Row) error {
-	if row.Err != nil {
-		return nil //nolint:nilerr // the row has no time, and the reader parks it
+// onPollFailed puts a failed poll into the status, and logs the fault if it is new.
+func (r *reader) onPollFailed(ctx context.Context, failed *mirror.PollFailed) {
+	r.polling = nil
+	r.lastRows.ofPoll = nil // the poll is repeated
+	r.scomFails = true
+	r.reconciler.polled = false
+
+	progress := r.feed.Progress()
+	readUpTo := max(progress.ReadUpTo, r.feed.Bookmark().Cursor)
+	if progress.ReadUpTo == 0 && !r.pipeline.ledger.Position().Started {
+		readUpTo = 0 // nothing was ever read
 	}
-	modified := alert.MillisOf(row.Alert.LastModified)
-	if modified <= p.plan.SettledUpTo {
-		p.newestSettled = max(p.newestSettled, modified)
+	fault := failed.Fault
+	if r.pipeline.live.onPollFailed(fault, failed.StartedAt, readUpTo, failed.Narrowed) {
+		r.log.Debug("poll failed", "console", fault.Console, "class", fault.Class.String(), "error", fault.Err)
 	}
-	if p.plan.InQuietTime(modified) {
-		p.rowsInQuietRange++
+
+	r.commitBaselines(ctx)
+	if !r.isPaused() { // the rows before the error are valid
+		r.pauseIfStuck(r.batcher.flush(ctx, nil))
 	}
-	if p.rowsInQuietRange >= window.MaxQuietRows {
-		return errBacklog
+}
+
+// endOutage notes a successful poll, and records the outage if polls were failing before.
+func (r *reader) endOutage(now time.Time) {
+	r.scomFails = false
+	if since := r.pipeline.live.onPollSucceeded(now); !since.IsZero() {
+		r.recordOutage(since, now)
+		r.log.Debug("SCOM is reachable again", "after", now.Sub(since).Round(time.Second).String())
 	}
-	return nil
+}
+
+// onUnread warns that the Mirror has skipped a time range for which SCOM's queries fail.
+func (r *reader) onUnread(gap *mirror.Unread) {
+	r.pipeline.warnUnreadSpan(gap.Span, gap.Fault)
+	if gap.FromPoll { // the status must not be OK while open alerts may be unread
+		r.reconciler.require()
+	}
+}
+
+func (p *Pipeline) warnUnreadSpan(gap window.Span, f *alert.Fault) {
+	text := fmt.Sprintf("SCOM does not show the alerts last modified %s, although it shows others: look at them in its console. %s",
+		gap, faultText(f))
+	if p.cfg.Stream == StreamEvents {
+		text = fmt.Sprintf("SCOM does not show the events added %s, although it shows others: they are not sent. %s",
+			gap, faultText(f))
+	}
+	if !p.live.setWarning(warnSCOMUnreadable, text) {
+		return
+	}
+	p.log.Named("read").Error("SCOM does not show some "+p.cfg.Stream+"; continuing with the others",
+		"modified", gap.String(), "console", f.Console, "error", f.Err)
+}
+
+// faultText describes a fault in an operator's words.
+func faultText(f *alert.Fault) string {
+	problem := "cannot be queried"
+	switch f.Class {
+	case alert.FaultResponse:
+		problem = "returns an invalid response"
+	case alert.FaultTimeout:
+		problem = "timed out"
+	case alert.FaultAuth:
+		problem = "reports that authentication failed"
+	case alert.FaultCriteria:
+		problem = "rejects the query"
+	}
+	return fmt.Sprintf("SCOM console %s %s: %v", f.Console, problem, f.Err)
 }

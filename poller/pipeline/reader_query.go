@@ -1,41 +1,118 @@
 package pipeline
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
-	"scomconnector/poller/share"
+	"scomconnector/poller/mirror"
 )
 
-// maxFutureSkew is how far a row's LastModified may be ahead of SCOM's clock and still be used as
-// the starting point of the next fast poll, which reads only the newest changes.
-const maxFutureSkew = 15 * time.Minute
+// maxRowAge is how long after the start of its query a sweep's row counts as current. See mustRefresh.
+const maxRowAge = 10 * time.Second
 
-// queryState describes the reader's query in progress, or its last query if none is running.
+// queryState describes the query whose rows the reader is deciding.
 type queryState struct {
-	start         time.Time
-	times         decide.Times // the times that package decide compares rows with
-	mutes         muteView
-	ignoresGroups bool              // the query is by ID, and may return alerts outside Config.Groups
-	isLivePoll    bool              // a regular poll, as opposed to a first read or catching up
-	timing        share.QueryTiming // set when the query ends; the query may have been shared
+	*mirror.Query
+	start time.Time    // when the reader began with these rows, which may be long after the query began
+	times decide.Times // the times that package decide compares rows with
+	mutes muteView
 
-	newestModified  alert.Millis // greatest LastModified of the rows processed so far
-	newestPlausible alert.Millis // like newestModified, ignoring rows beyond maxPlausible
-	maxPlausible    alert.Millis // SCOM's time plus maxFutureSkew; zero while that time is unknown
+	isStale       bool // the rows belong to a sweep, and may be older than maxRowAge
+	ignoresGroups bool // the query is by ID, and may return alerts outside Config.Groups
+	// requested holds the alerts if an operator has requested them with the send command. A value is
+	// true until the alert's row is decided.
+	requested map[alert.ID]bool
+	// verifiesOlderRows is set in a query for rereadOlderRow.
+	verifiesOlderRows bool
 }
 
-// resetNewest forgets the rows of the previous query. scomNow is zero if SCOM's time is unknown.
-func (q *queryState) resetNewest(scomNow alert.Millis) {
-	q.newestModified = 0
-	q.newestPlausible = 0
-	q.maxPlausible = 0
-	if scomNow != 0 {
-		q.maxPlausible = scomNow.Add(maxFutureSkew)
+// lastRows are the rows that summary.Tracker.MustBeDecidedLast keeps until their poll or sweep ends.
+type lastRows struct{ ofPoll, ofSweep []*mirror.Rows }
+
+// beginQuery prepares for rows of q. If q is nil, the rows are not from the feed, and are current.
+func (r *reader) beginQuery(q *mirror.Query) {
+	if q == nil {
+		q = &mirror.Query{Origin: mirror.FromHistory, StartedAt: time.Now(), Date: r.clock.Now()}
 	}
+	r.query = queryState{Query: q, start: time.Now()}
+	r.query.isStale = q.Origin == mirror.FromStore || q.Origin == mirror.FromPass && time.Since(q.StartedAt) > maxRowAge
+	r.capacity.free = 0
+	r.setTimes()
+}
+
+// onRows decides the rows of a poll or a sweep, or only counts them if the destination cannot take them.
+func (r *reader) onRows(ctx context.Context, item *mirror.Rows) {
+	last := &r.lastRows.ofSweep
+	if !item.IsSweep() {
+		last = &r.lastRows.ofPoll
+		if r.polling != item.Query {
+			*last = nil // a cancelled poll is repeated
+		}
+		r.polling = item.Query
+	}
+
+	r.beginQuery(item.Query)
+	if postponed := r.decideOrCount(ctx, item.Rows, r.summaries.MustBeDecidedLast); postponed != nil {
+		*last = append(*last, &mirror.Rows{Query: item.Query, Rows: postponed})
+	}
+}
+
+// decideLastRows decides the rows that onRows has postponed.
+func (r *reader) decideLastRows(ctx context.Context, items []*mirror.Rows) {
+	for _, item := range items {
+		r.beginQuery(item.Query)
+		r.decideOrCount(ctx, item.Rows, nil)
+	}
+}
+
+// decideOrCount is decideRows for rows of the feed. It counts the rows that the destination cannot take,
+// and arranges that the feed yields them again.
+func (r *reader) decideOrCount(ctx context.Context, rows []*mirror.Row, isLast func(*alert.Alert) bool) (postponed []*mirror.Row) {
+	if !r.isPaused() {
+		var err error
+		postponed, err = r.decideRows(ctx, rows, isLast)
+		r.pauseIfStuck(err)
+		if r.capacity.oldestOverflow != 0 {
+			r.keepBookmark()
+		}
+		if err == nil {
+			return postponed
+		}
+	}
+	r.countWaiting(rows)
+	return nil
+}
+
+// decideRows passes each row to processRow, or to parkUndecodable if it cannot be decoded. It leaves
+// out and returns the rows for which isLast is true, unless that is nil.
+func (r *reader) decideRows(ctx context.Context, rows []*mirror.Row, isLast func(*alert.Alert) bool) (postponed []*mirror.Row, err error) {
+	for _, packed := range rows {
+		row := packed.Unpack(&r.unpacked)
+		if r.query.IsSweep() {
+			r.reconciler.markSeen(row.ID)
+		}
+		if r.replay.hasCounted {
+			r.pipeline.live.waiting.remove(row.ID)
+		}
+
+		switch {
+		case row.Err != nil:
+			err = r.parkUndecodable(ctx, row)
+		case isLast != nil && isLast(row.Alert):
+			postponed = append(postponed, packed)
+		default:
+			r.query.updateElapsed(alert.MillisOf(row.Alert.LastModified))
+			err = r.processUnlessUnchanged(ctx, row)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return postponed, nil
 }
 
 // updateElapsed refreshes times.QueryElapsed if a row with this LastModified needs it. Only rows
@@ -43,77 +120,59 @@ func (q *queryState) resetNewest(scomNow alert.Millis) {
 // large responses.
 func (q *queryState) updateElapsed(modified alert.Millis) {
 	if modified > q.times.QueryStart {
-		q.times.QueryElapsed = time.Since(q.start)
+		q.times.QueryElapsed = time.Since(q.StartedAt)
 	}
 }
 
-// updateNewest records the LastModified of a row that has been processed.
-func (q *queryState) updateNewest(modified alert.Millis) {
-	q.newestModified = max(q.newestModified, modified)
-	if q.maxPlausible == 0 || modified <= q.maxPlausible {
-		q.newestPlausible = max(q.newestPlausible, modified)
-	}
+// idQuery is a query for alerts by ID.
+type idQuery struct {
+	ids      []alert.ID
+	inGroups bool // see alert.Query
+	// See queryState.
+	isRequested, verifiesOlderRows bool
 }
 
-// runQuery sends one request to SCOM, and calls onRow for each returned row. It then passes the row
-// to processRow, or to parkUndecodable if it cannot be decoded. The returned duration excludes time
-// spent waiting for the sender.
-func (r *reader) runQuery(
-	ctx context.Context, req share.Request, onRow func(alert.Row) error,
-) (resp alert.Response, took time.Duration, err error) {
-	r.beginQuery(req.Query)
-	var lastRows []alert.Row
-	resp, r.query.timing, err = r.member.Poll(ctx, req, func(row alert.Row) error {
-		if err := onRow(row); err != nil {
-			return err
+// idResult is the result of an idQuery.
+type idResult struct {
+	// isDecodable has the alerts for which SCOM has returned a row, and the zero ID for a row without one.
+	isDecodable map[alert.ID]bool
+	pause       time.Duration // before the next query by ID
+}
+
+// queryByID reads the alerts, and decides their rows. While SCOM works on the query, the reader follows
+// the polls, so the caller must not rely on anything that rows can change.
+func (r *reader) queryByID(ctx context.Context, q idQuery) (result idResult, err error) {
+	query := &mirror.Query{Origin: mirror.FromHistory, StartedAt: time.Now(), Date: r.clock.Now()}
+	var refreshed mirror.Refreshed
+	if ids := slices.DeleteFunc(slices.Clone(q.ids), alert.ID.IsSummary); len(ids) > 0 {
+		refreshed, err = r.feed.Refresh(ctx, alert.Query{IDs: ids, InGroups: q.inGroups}, func(item mirror.Item) { r.follow(ctx, item) })
+	}
+	result = idResult{isDecodable: make(map[alert.ID]bool, len(q.ids)), pause: refreshed.Pause}
+	for _, packed := range refreshed.Rows {
+		result.isDecodable[packed.ID()] = packed.Unpack(&r.unpacked).Err == nil
+	}
+
+	r.beginQuery(query)
+	r.query.ignoresGroups = r.pipeline.cfg.HasGroups && !q.inGroups
+	r.query.verifiesOlderRows = q.verifiesOlderRows
+	if q.isRequested {
+		r.query.requested = make(map[alert.ID]bool, len(q.ids))
+		for _, id := range q.ids {
+			r.query.requested[id] = true
 		}
-		if row.Err != nil {
-			return r.parkUndecodable(ctx, row)
-		}
-		modified := alert.MillisOf(row.Alert.LastModified)
-		r.query.updateElapsed(modified)
-		if r.summaries.MustBeDecidedLast(row.Alert) {
-			row.Alert = new(*row.Alert) // the source reuses it
-			lastRows = append(lastRows, row)
-		} else if err := r.processUnlessUnchanged(ctx, row); err != nil {
-			return err
-		}
-		r.query.updateNewest(modified)
-		return nil
-	}, func() time.Duration { return r.batcher.blockedFor })
-	for ; err == nil && len(lastRows) > 0; lastRows = lastRows[1:] { // a failed query is repeated
-		err = r.processUnlessUnchanged(ctx, lastRows[0])
+	}
+
+	defer r.capacity.keepFindings()()
+	postponed, decideErr := r.decideRows(ctx, refreshed.Rows, r.summaries.MustBeDecidedLast)
+	if decideErr == nil {
+		_, decideErr = r.decideRows(ctx, postponed, nil)
+	}
+	if decideErr == nil {
+		decideErr = r.answerForSummaries(ctx, q.ids, result.isDecodable)
 	}
 	r.commitBaselines(ctx)
-	return resp, r.query.timing.Took, err
+	return result, cmp.Or(err, decideErr)
 }
 
-// beginQuery resets all state that lasts for one query.
-func (r *reader) beginQuery(q alert.Query) {
-	r.batcher.blockedFor = 0
-	r.capacity.oldestOverflow = 0
-	r.capacity.full = false
-	r.capacity.free = 0
-
-	r.query.start = time.Now()
-	r.query.ignoresGroups = r.pipeline.cfg.HasGroups && len(q.IDs) > 0 && !q.InGroups
-	r.setTimes()
-	r.query.resetNewest(r.clock.now())
-}
-
-// backgroundQuery runs a query that is not a poll, such as a read of alerts by ID or a part of the
-// periodic check of all open alerts. It runs as background load on SCOM (share.LaneBacklog), and is
-// shared only with pipelines that send the identical query.
-func (r *reader) backgroundQuery(ctx context.Context, q alert.Query, onRow func(alert.Row)) (alert.Response, time.Duration, error) {
-	if slices.ContainsFunc(q.IDs, alert.ID.IsSummary) {
-		var err error
-		if q.IDs, err = r.answerForSummaries(ctx, q.IDs, onRow); len(q.IDs) == 0 {
-			return alert.Response{}, 0, err
-		}
-	}
-	req := share.Request{Query: q, Similarity: share.Identical, Lane: share.LaneBacklog}
-	return r.runQuery(ctx, req, func(row alert.Row) error {
-		onRow(row)
-		return nil
-	})
-}
+// maxBurstDuration returns how long queries by ID may run back to back before the next poll.
+func (r *reader) maxBurstDuration() time.Duration { return max(r.pollInterval/4, 250*time.Millisecond) }

@@ -1,109 +1,99 @@
 package pipeline
 
 import (
-	"cmp"
 	"context"
-	"slices"
+	"fmt"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/retry"
-	"scomconnector/poller/share"
-	"scomconnector/poller/window"
+	"scomconnector/poller/mirror"
 )
 
 const (
-	// maxAbsentPerPass is how many alerts SCOM may fail to return by ID before a pass stops
-	// querying. That many are absent only if something is wrong. The next pass queries the rest.
-	maxAbsentPerPass = 1000
-	// A new pipeline runs a pass if two nodes' states were merged within recentMergeAge. The merge
-	// may have changed the settings, and thus stopped the old pipeline before its pass.
+	// A new pipeline reconciles if two nodes' states were merged within recentMergeAge. The merge may
+	// have changed the settings, and thus stopped the old pipeline before its reconcile.
 	recentMergeAge = 5 * time.Minute
-	// minReconcileInterval is the time between two passes while SCOM keeps failing.
-	minReconcileInterval = 5 * time.Minute
+	// overdueReconcileIntervals is how many intervals may go by without a complete reconcile before a
+	// failed query raises a warning.
+	overdueReconcileIntervals = 2
 )
 
 // reconciler compares SCOM's open alerts with the alerts that were sent and are not closed. It
 // finds changes that no poll has returned, and closes alerts that have vanished from SCOM. Its
 // state is not stored, and only the reader's goroutine uses it.
 //
-// One comparison is called a pass. It consists of several steps (see advance), with a poll
-// between any two. So a pass delays new alerts by one step at most, and a failed query is repeated
-// without the queries before it.
+// Each sweep of the feed begins a comparison. The Mirror sweeps periodically, and on request.
 type reconciler struct {
 	pipeline *Pipeline
 	log      hclog.Logger
-	vanished *vanishedTracker // sent alerts that passes do not find in SCOM
+	vanished *vanishedTracker // sent alerts that comparisons do not find in SCOM
 
-	pass             *reconcilePass  // the running pass, or nil
-	nextQueryAt      time.Time       // earliest time of the next query
-	polled           bool            // a poll has succeeded since the pass's last query
-	lastCompleteAt   time.Time       // when a pass last compared everything, or the pipeline started
-	overdue          bool            // passes keep failing, so the destination may be missing changes
-	overdueLogged    bool            // this pipeline has logged why passes are overdue
-	failedQueries    int             // consecutive failed queries
-	skippedQueries   int             // queries skipped since the last successful one
-	parts            []window.Part   // time ranges of the open alerts; several if one response cannot hold all
-	idsPerQuery      retry.QuerySize // how many alerts a query by ID requests
-	handledMerge     time.Time       // time of the last merge of two nodes' states that was handled
-	lastPassAt       time.Time       // when the last pass began
-	hasCompletedPass bool            // a pass of this pipeline has compared everything
-	// passRequired is set if the destination may be missing changes that only a pass finds. Until a
-	// pass completes, polls do not prove that the destination is current.
-	passRequired bool
+	running        *comparison // nil if there is none
+	requestAt      time.Time   // when to request a sweep; zero if the periodic ones suffice
+	lastBegunAt    time.Time   // when the last comparison began
+	lastCompleteAt time.Time   // when one last compared everything, or the pipeline started
+	hasCompleted   bool        // one of this pipeline has compared everything
+	overdue        bool        // they keep failing, so the destination may be missing changes
+	overdueLogged  bool        // this pipeline has logged why they are overdue
+	handledMerge   time.Time   // time of the last merge of two nodes' states that was handled
+	// isRequired is set if the destination may be missing changes that only a comparison finds. Until
+	// one completes, polls do not prove that the destination is current.
+	isRequired bool
+
+	// For the queries by ID.
+	nextQueryAt    time.Time       // earliest time of the next
+	polled         bool            // a poll has succeeded since the last
+	idsPerQuery    retry.QuerySize // how many alerts one requests
+	failedQueries  int             // consecutive failures
+	skippedQueries int             // queries skipped since the last successful one
 }
 
-// reconcilePass is the state of one comparison. It first reads all open alerts, part by part. Then
-// it queries by ID the sent alerts that were not among them.
-type reconcilePass struct {
+// comparison is one reconcile. It first follows a sweep. Then it queries by ID the sent alerts that were
+// not in it (reader_missing.go).
+type comparison struct {
 	startedAt        time.Time
-	sentCount        int                        // alerts that were open at the destination when the pass began
-	unseen           map[alert.ID]alert.Version // those of them that SCOM has not returned as open so far
-	nextPart         int                        // index into reconciler.parts
+	sentCount        int                        // alerts that were open at the destination when it began
+	unseen           map[alert.ID]alert.Version // those of them that the sweep has not had; nil after its end
 	missing          []alert.Version            // sent but not seen; still to be queried by ID
-	unqueried        []alert.Version            // missing alerts that are left to the next pass
+	unqueried        []alert.Version            // missing alerts that are left to the next comparison
 	absent           []alert.Version            // not returned by the query by ID either
 	idQuerySucceeded bool                       // at least one query by ID has succeeded
 	unqueryable      []alert.ID                 // alerts for which the query by ID keeps failing
-	incomplete       bool                       // a part, or the remaining queries by ID, were skipped
+	incomplete       bool                       // a part of the sweep, or the remaining queries by ID, were skipped
 	groupMissing     bool                       // SCOM did not find one of the configured groups
-	needsAnother     bool                       // the next pass must follow at once
-
-	gap      window.Span  // time range of the parts that were skipped since the last response
-	gapFault *alert.Fault // why they were skipped; nil if none were
+	needsAnother     bool                       // the next comparison must follow at once
 }
 
-// queryFunc queries SCOM and processes the returned rows. It also passes each row to onRow.
-type queryFunc func(ctx context.Context, q alert.Query, onRow func(alert.Row)) (alert.Response, time.Duration, error)
+// isSweeping reports whether c is in its first phase. c may be nil.
+func (c *comparison) isSweeping() bool { return c != nil && c.unseen != nil }
 
-// newReconciler schedules the first pass of a pipeline that starts at pos. earliestRead is the
-// earliest modification time that the pipeline's polls read.
-func newReconciler(
-	p *Pipeline, log hclog.Logger, versions *inFlight, pos window.Position, earliestRead alert.Millis,
-) *reconciler {
+// newReconciler schedules the first comparison of a pipeline.
+func newReconciler(p *Pipeline, log hclog.Logger, versions *inFlight) *reconciler {
 	cfg := p.cfg
+	pos := p.feed.Bookmark()
 	now := time.Now()
 	c := &reconciler{
 		pipeline:       p,
 		log:            log,
 		vanished:       newVanishedTracker(p, log, versions),
-		parts:          []window.Part{{}},
 		idsPerQuery:    retry.NewQuerySize(alert.MaxQueryIDs),
-		nextQueryAt:    now.Add(cfg.ReconcileDelay + time.Duration(2*p.rand()*float64(cfg.ReconcileDelay))),
 		lastCompleteAt: now,
-		lastPassAt:     now,
+		lastBegunAt:    now,
 	}
 	if cfg.Stream != StreamAlerts {
 		return c
 	}
+	c.requestAt = now.Add(cfg.ReconcileDelay + time.Duration(2*p.rand()*float64(cfg.ReconcileDelay)))
 	merged := p.ledger.LastMerge()
 	openCount := 0
 	hasUnreadResend := false
 	for last := range p.ledger.Open() {
 		openCount++
-		if last.NeedsResend() && last.LastModified < earliestRead {
+		if last.NeedsResend() && last.LastModified < p.feed.EarliestRead() {
 			hasUnreadResend = true
 		}
 	}
@@ -111,7 +101,7 @@ func newReconciler(
 		c.handledMerge = merged
 	}
 
-	// Decide whether the first pass is urgent. It counts the skipped alerts, and finds
+	// Decide whether the first sweep is urgent. It counts the skipped alerts, and finds
 	// alerts that are in maintenance mode or need reminders. It also stores missing baselines (the
 	// last known states of unsent alerts), which must happen before those alerts change.
 	// If hosts matter, the previous pipeline may have excluded alerts by a guessed host, because it
@@ -121,21 +111,21 @@ func newReconciler(
 	sendsSkipped := pos.Floor != 0 && cfg.SendSkipped
 	resumesAtOnce := pos.Started && needsEarlyPass
 	if skipsOpenAlerts || sendsSkipped || resumesAtOnce || p.firing.isIncomplete() {
-		c.nextQueryAt = now
+		c.requestAt = now
 	}
 
 	// The warning about failing reconciles survives a restart, a failover and new settings. If it
 	// was not raised yet, the time until it is raised starts again.
 	if p.Status().ReconcileFails {
 		c.overdue = true
-		c.nextQueryAt = now
+		c.requestAt = now
 	}
 	if n := c.vanished.inheritedCount; n > 0 {
 		c.vanished.reportUnconfirmed(n, openCount)
-		c.nextQueryAt = now
+		c.requestAt = now
 	}
 
-	// Require a pass if polls may never return some alerts. An alert that is flagged for a resend,
+	// Require a reconcile if polls may never return some alerts. An alert that is flagged for a resend,
 	// or was waiting for its rule to be looked up, may be much older than the cursor. And if the
 	// first read was interrupted, this pipeline's polls do not look as far back as the previous
 	// pipeline's. A mute may have ended while no node was leading.
@@ -143,250 +133,221 @@ func newReconciler(
 	mayHaveAwaitedLookup := pos.Started && p.workflowNeeds != alert.WorkflowNeeds{}
 	firstReadUnfinished := !pos.Started && openCount > 0
 	if mayHaveAwaitedLookup || firstReadUnfinished || hasUnreadResend || hasMutes || p.ledger.Flags().NewFilter {
-		c.requirePass()
+		c.require()
 	}
 	return c
 }
 
-// requirePass schedules a new pass at once. It abandons a running pass, which may already have read
-// the affected alerts.
-func (c *reconciler) requirePass() {
-	c.pass = nil
-	c.nextQueryAt = time.Now()
-	c.passRequired = true
-}
-
-// requireAnotherPass is like requirePass, but lets a running pass finish first. Otherwise frequent
-// calls would keep every pass from reaching its last alerts.
-func (c *reconciler) requireAnotherPass() {
-	if c.pass == nil {
-		c.requirePass()
+// require requests a sweep at once. A running comparison may already have passed the affected alerts, so
+// another follows it.
+func (c *reconciler) require() {
+	if c.pipeline.cfg.Stream != StreamAlerts {
 		return
 	}
-	c.pass.needsAnother = true
-	c.passRequired = true
-}
-
-// afterOutage brings the next pass forward after an outage of SCOM. SCOM's clock may have been
-// behind meanwhile, and no poll returns changes that are dated before the cursor.
-func (c *reconciler) afterOutage(now time.Time) {
-	delay := max(c.pipeline.cfg.ReconcileDelay, minReconcileInterval-now.Sub(c.lastPassAt))
-	if at := now.Add(delay); at.Before(c.nextQueryAt) {
-		c.nextQueryAt = at
+	c.isRequired = true
+	c.pipeline.feed.RequestSweep()
+	if c.running != nil {
+		c.running.needsAnother = true
 	}
 }
 
-// proposal tells the pipelines that share queries whether this one wants to begin or continue a
-// pass. While share.Budget has no capacity, it proposes neither, so that polls continue.
-func (c *reconciler) proposal(upToDate bool) share.Proposal {
-	if c.vanished.applyConfirmation() && c.pass == nil {
-		c.nextQueryAt = time.Now()
+// awaitsReconcile reports whether the destination may be missing changes that no poll returns.
+func (r *reader) awaitsReconcile() bool { return r.reconciler.isRequired || r.rereads.staleRows > 0 }
+
+// advanceReconcile requests the sweep that is due, and continues a comparison whose sweep has ended.
+func (r *reader) advanceReconcile(ctx context.Context) {
+	c := r.reconciler
+	if r.pipeline.cfg.Stream != StreamAlerts {
+		return
 	}
-	// A pass is needed after alerts were flagged for a resend, and after a merge of two nodes'
-	// states. The merge may have added sent alerts whose closes are too old for any poll to return.
+	c.requestSweepIfDue()
+	running := c.running
+	if running == nil || running.isSweeping() {
+		return
+	}
+	if len(running.missing) > 0 && c.polled && r.upToDate() && !time.Now().Before(c.nextQueryAt) {
+		r.queryMissingAlerts(ctx)
+	}
+	if len(running.missing) == 0 && !r.isPaused() {
+		r.finishReconcile(ctx)
+	}
+}
+
+// requestSweepIfDue requests a sweep if something has happened that the next periodic one must not wait for.
+func (c *reconciler) requestSweepIfDue() {
+	isConfirmed := c.vanished.applyConfirmation()
+	// A sweep is needed after alerts were flagged for a resend, and after a merge of two nodes' states.
+	// The merge may have added sent alerts whose closes are too old for any poll to return.
 	lastMerge := c.pipeline.ledger.LastMerge()
-	mapChanged := c.pipeline.hasNewMarks.CompareAndSwap(true, false) || !lastMerge.Equal(c.handledMerge)
-	if mapChanged && c.pipeline.cfg.Stream == StreamAlerts {
+	if c.pipeline.hasNewMarks.CompareAndSwap(true, false) || !lastMerge.Equal(c.handledMerge) {
 		c.handledMerge = lastMerge
-		c.requirePass()
+		c.require()
 	}
-	// Run a pass before another pipeline closes alerts that it has just found missing from SCOM.
-	if c.pass == nil && c.pipeline.shared.vanishing.hasNewAbsenceSince(c.lastPassAt) {
-		c.nextQueryAt = time.Now()
-		c.lastPassAt = time.Now()
+	if c.running != nil {
+		return
 	}
 
-	due := c.mayQuery(upToDate) && !time.Now().Before(c.nextQueryAt) && c.pipeline.shared.budget.HasCapacity()
-	return share.Proposal{BeginPass: due && c.pass == nil, ContinuePass: due && c.pass != nil}
+	// Compare before another pipeline closes alerts that it has just found missing from SCOM.
+	othersMiss := c.pipeline.shared.vanishing.hasNewAbsenceSince(c.lastBegunAt)
+	if othersMiss {
+		c.lastBegunAt = time.Now()
+		c.pipeline.mirror.DistrustStore()
+	}
+	isDue := !c.requestAt.IsZero() && !time.Now().Before(c.requestAt)
+	if isConfirmed || othersMiss || isDue {
+		c.requestAt = time.Time{}
+		c.pipeline.feed.RequestSweep()
+	}
 }
 
-// mayQuery reports whether a pass may send a query now. A pass never competes with catching up, and
-// there is always a poll between two of its steps.
-func (c *reconciler) mayQuery(upToDate bool) bool {
-	return c.pipeline.cfg.Stream == StreamAlerts && c.polled && upToDate
-}
-
-// runsNext reports whether the next query belongs to a pass. A pipeline begins its pass early if
-// another pipeline's pass is due, so that they share the queries.
-func (c *reconciler) runsNext(agreed share.Proposal, upToDate bool) bool {
-	if c.pass == nil {
-		return agreed.BeginPass && c.mayQuery(upToDate)
+// onSweepBegun begins a comparison with a snapshot of the alerts that are open at the destination. A
+// comparison that is querying by ID finishes first, or frequent sweeps would keep each from its end.
+func (r *reader) onSweepBegun() {
+	c := r.reconciler
+	p := r.pipeline
+	r.lastRows.ofSweep = nil
+	if r.isPaused() {
+		r.missSweep()
+		return
 	}
-	return agreed.ContinuePass && c.mayQuery(upToDate)
-}
-
-// advance runs the next step of the pass, and begins a pass if none is running. A step either reads
-// one part of the open alerts, or sends queries by ID for up to maxDuration.
-func (c *reconciler) advance(
-	ctx context.Context, query queryFunc, maxDuration time.Duration,
-) (resp alert.Response, took time.Duration, err error) {
-	c.polled = false
-	c.pipeline.live.setPhase(PhaseReconciling, "")
-	if c.pass == nil {
-		c.beginPass()
-	}
-	p := c.pass
-	if p.nextPart < len(c.parts) {
-		resp, took, err = query(ctx, c.parts[p.nextPart].Query(), func(row alert.Row) { delete(p.unseen, row.ID) })
-		if err == nil && !resp.Incomplete {
-			c.parts[p.nextPart].Rows = resp.Rows
-			p.groupMissing = p.groupMissing || resp.MissingGroups != ""
-			c.reportGap()
-			c.finishPart()
-		}
-		return resp, took, err
+	if c.running != nil && !c.running.isSweeping() {
+		return
 	}
 
-	for began := time.Now(); err == nil && len(p.missing) > 0 && time.Since(began) < maxDuration; {
-		var queryTook time.Duration
-		resp, queryTook, err = c.queryMissing(ctx, query)
-		took += queryTook
-		if len(p.absent) >= maxAbsentPerPass {
-			p.unqueried = append(p.unqueried, p.missing...)
-			p.missing = nil
-		}
-	}
-	return resp, took, err
-}
-
-// beginPass starts a pass with a snapshot of the alerts that are open at the destination.
-func (c *reconciler) beginPass() {
-	if c.pipeline.cfg.HasGroups {
-		c.pipeline.live.reportRereadInterval(time.Since(c.lastPassAt))
+	if p.cfg.HasGroups {
+		p.live.reportRereadInterval(time.Since(c.lastBegunAt))
 	}
 	// SCOM may have reported a rule as "not found" only because of a transient fault. Forget such
-	// results, so that the pass looks those rules up again.
-	if c.pipeline.workflowNeeds != (alert.WorkflowNeeds{}) {
-		c.pipeline.workflows.ForgetMissingRules()
+	// results, so that the sweep looks those rules up again.
+	if p.workflowNeeds != (alert.WorkflowNeeds{}) {
+		p.workflows.ForgetMissingRules()
 	}
-	c.lastPassAt = time.Now()
-	c.pass = &reconcilePass{startedAt: c.lastPassAt, unseen: map[alert.ID]alert.Version{}}
-	for last := range c.pipeline.ledger.Open() {
-		c.pass.unseen[last.ID] = last.Version
+	r.summaries.BeginReading()
+	c.requestAt = time.Time{}
+	c.lastBegunAt = time.Now()
+	c.running = &comparison{startedAt: c.lastBegunAt, unseen: map[alert.ID]alert.Version{}}
+	for last := range p.ledger.Open() {
+		c.running.unseen[last.ID] = last.Version
 	}
-	c.pass.sentCount = len(c.pass.unseen)
+	c.running.sentCount = len(c.running.unseen)
 }
 
-// scheduleNext schedules the next query after the pause, and reports whether the pass has sent its
-// last query.
-func (c *reconciler) scheduleNext(pause time.Duration) (complete bool) {
-	c.nextQueryAt = time.Now().Add(pause)
+// markSeen notes that the sweep has had the alert.
+func (c *reconciler) markSeen(id alert.ID) {
+	if c.running.isSweeping() {
+		delete(c.running.unseen, id)
+	}
+}
+
+// abandonSweep drops a comparison whose sweep has not ended.
+func (c *reconciler) abandonSweep() {
+	if c.running.isSweeping() {
+		c.running = nil
+	}
+}
+
+// onSweepEnded moves the comparison on to the sent alerts that the sweep has not had.
+func (r *reader) onSweepEnded(ctx context.Context, end *mirror.SweepEnded) {
+	c := r.reconciler
+	r.decideLastRows(ctx, r.lastRows.ofSweep)
+	r.lastRows.ofSweep = nil
+	r.commitBaselines(ctx)
+	if !r.isPaused() {
+		r.pauseIfStuck(r.batcher.flush(ctx, nil))
+	}
+
 	switch {
-	case c.pass == nil: // the pass was abandoned
-		c.nextQueryAt = time.Now().Add(min(c.interval(), minReconcileInterval))
-	case c.pass.nextPart == len(c.parts) && len(c.pass.missing) == 0:
-		c.pass = nil
-		complete = true
-	}
-	return complete
-}
-
-// finishPass reports the result of p, and schedules the next pass. The caller has flushed the
-// closes that p has found.
-func (c *reconciler) finishPass(p *reconcilePass) {
-	// The pass counts as complete even if the query for a single alert always fails.
-	if !p.incomplete && (p.idQuerySucceeded || len(p.unqueryable) < 2) {
-		c.lastCompleteAt = time.Now()
-		c.overdue = false
-		c.overdueLogged = false
-		c.passRequired = false
-		c.hasCompletedPass = true
-		c.pipeline.live.set(func(s *Status) { s.ReconcileFails = false })
-		c.pipeline.firing.onPassFinished()
-		c.pipeline.record.AddChange(alert.Change{Outcome: alert.OutcomeReconciled, At: alert.MillisOf(c.lastCompleteAt)})
-		c.pipeline.live.setWarning(warnReconcile, unqueryableAlertWarning(p.unqueryable))
-		c.pipeline.live.setWarning(warnSCOMUnreadable, "")
-	}
-	c.parts = window.MergeParts(c.parts)
-	interval := c.interval()
-	if p.incomplete { // its warnings stay until a pass is complete
-		interval = min(interval, minReconcileInterval)
-	}
-	if next := p.startedAt.Add(interval); next.After(c.nextQueryAt) {
-		c.nextQueryAt = next
-	}
-	if p.needsAnother {
-		c.requirePass()
+	case !c.running.isSweeping():
+	case end.Abandoned != nil:
+		c.running = nil
+		c.warnFailing(end.Abandoned)
+		c.requestAt = time.Now().Add(min(c.interval(), mirror.MinPassInterval))
+	default:
+		c.running.incomplete = end.Incomplete
+		c.running.groupMissing = end.GroupMissing
+		c.listMissing()
 	}
 }
 
-// needsFrequentPasses reports whether the pipeline depends on changes that no poll returns: objects
-// that join or leave a SCOM group, or maintenance mode.
-func (c *reconciler) needsFrequentPasses() bool {
-	return c.pipeline.cfg.HasGroups || c.pipeline.cfg.UsesMaintenance && !c.hasCompletedPass
+// finishReconcile ends a comparison, and closes the alerts that have vanished from SCOM.
+func (r *reader) finishReconcile(ctx context.Context) {
+	c := r.reconciler
+	done := c.running
+	c.running = nil
+	r.watched.uncountUnseenSince(done.startedAt)
+	r.reportLookups()
+	if err := r.closeVanished(ctx, done); err != nil { // the next comparison finds the remaining alerts again
+		r.log.Debug("not all vanished alerts are closed yet", "error", err)
+	}
+	// While many alerts have vanished, the account may have lost sight of the held ones too.
+	if !done.incomplete && !done.groupMissing && r.pipeline.Status().Vanished == 0 {
+		r.summaries.FinishReading(r.scomNow())
+	}
+	_ = r.batcher.flush(ctx, nil) // the next poll flushes again
+
+	// A comparison counts as complete even if the query for a single alert always fails.
+	if !done.incomplete && (done.idQuerySucceeded || len(done.unqueryable) < 2) {
+		c.reportComplete(done)
+	}
+	if interval := c.interval(); interval < r.pipeline.cfg.MirrorConfig().PassInterval {
+		c.requestAt = done.startedAt.Add(interval)
+	} else if done.incomplete { // its warnings stay until a comparison is complete
+		c.requestAt = done.startedAt.Add(mirror.MinPassInterval)
+	}
+	if done.needsAnother {
+		c.require()
+	}
 }
 
-// interval returns the time until the next pass. It is shorter while absent alerts wait for a
-// second pass.
+func (c *reconciler) reportComplete(done *comparison) {
+	c.lastCompleteAt = time.Now()
+	c.overdue = false
+	c.overdueLogged = false
+	c.isRequired = false
+	c.hasCompleted = true
+	c.pipeline.live.set(func(s *Status) { s.ReconcileFails = false })
+	c.pipeline.firing.onPassFinished()
+	c.pipeline.record.AddChange(alert.Change{Outcome: alert.OutcomeReconciled, At: alert.MillisOf(c.lastCompleteAt)})
+	c.pipeline.live.setWarning(warnReconcile, unqueryableAlertWarning(done.unqueryable))
+	c.pipeline.live.setWarning(warnSCOMUnreadable, "")
+}
+
+// interval returns how soon the pipeline needs the next comparison.
 func (c *reconciler) interval() time.Duration {
-	d := c.pipeline.cfg.ReconcileInterval
-	if c.needsFrequentPasses() || c.passRequired || len(c.vanished.confirmed) > 0 {
-		return watchInterval
+	cfg := c.pipeline.cfg
+	d := cfg.MirrorConfig().PassInterval
+	// The first comparison finds the alerts in maintenance mode, whose end no poll shows.
+	if cfg.UsesMaintenance && !c.hasCompleted || c.isRequired || len(c.vanished.confirmed) > 0 {
+		return min(d, watchInterval)
 	}
 	if len(c.vanished.absent) > 0 {
-		d = min(d, minAbsence)
+		d = min(d, minAbsence+watchInterval)
 	}
-	if c.overdue { // the status shows a warning until a pass succeeds
-		d = min(d, minReconcileInterval)
+	if c.overdue { // the status shows a warning until a comparison succeeds
+		d = min(d, mirror.MinPassInterval)
 	}
-	return d + time.Duration(c.pipeline.rand()*float64(d)/10)
+	return d
 }
 
-// finishPart moves on to the next part. After the last part, it fills pass.missing with the sent
-// alerts that SCOM did not return.
-func (c *reconciler) finishPart() {
-	p := c.pass
-	p.nextPart++
-	if p.nextPart < len(c.parts) {
+// onQueryFailed raises the warning if a failed query, by ID or of a pass, makes the reconcile overdue.
+func (c *reconciler) onQueryFailed(fault *alert.Fault) {
+	if !c.overdue && time.Since(c.lastCompleteAt) <= overdueReconcileIntervals*max(c.interval(), watchInterval) {
 		return
 	}
-	for _, v := range p.unseen {
-		if c.vanished.isCurrent(v) {
-			p.missing = append(p.missing, v)
-		}
+	c.warnFailing(fault)
+	if !c.overdueLogged {
+		c.log.Warn("the reconcile keeps failing",
+			"since", human.UTC(c.lastCompleteAt), "console", fault.Console, "error", fault.Err)
 	}
-	slices.SortFunc(p.missing, func(a, b alert.Version) int {
-		return cmp.Or(c.vanished.queryPriority(a.ID)-c.vanished.queryPriority(b.ID), slices.Compare(a.ID[:], b.ID[:]))
-	})
+	c.overdue = true
+	c.overdueLogged = true
+	c.pipeline.live.set(func(s *Status) { s.ReconcileFails = true })
 }
 
-// queryMissing queries the next missing alerts by ID. An alert that SCOM returns is processed like
-// any other row. The others count as absent.
-func (c *reconciler) queryMissing(ctx context.Context, query queryFunc) (alert.Response, time.Duration, error) {
-	// Polls may have delivered the closes of some alerts since, and the ledger may already have
-	// forgotten them. Querying those alerts would send their closes again.
-	c.pass.missing = slices.DeleteFunc(c.pass.missing, func(v alert.Version) bool { return !c.vanished.isCurrent(v) })
-	queried := c.pass.missing[:min(c.idsPerQuery.Current, len(c.pass.missing))]
-	if len(queried) == 0 {
-		return alert.Response{}, 0, nil
-	}
-
-	ids := make([]alert.ID, len(queried))
-	for i, v := range queried {
-		ids[i] = v.ID
-	}
-	found := make(map[alert.ID]struct{}, len(queried))
-	resp, took, err := query(ctx, alert.Query{IDs: ids}, func(row alert.Row) { found[row.ID] = struct{}{} })
-	if err != nil {
-		return resp, took, err
-	}
-
-	c.pass.idQuerySucceeded = true
-	if _, hasRowWithoutID := found[alert.ID{}]; hasRowWithoutID {
-		// A row with an unreadable ID belongs to one of the queried alerts. Narrow the query until
-		// only that alert is left.
-		if len(queried) > 1 {
-			c.idsPerQuery.Current = len(queried) / 2
-			return resp, took, nil
-		}
-		found[queried[0].ID] = struct{}{}
-	}
-	for _, v := range queried {
-		if _, ok := found[v.ID]; !ok {
-			c.pass.absent = append(c.pass.absent, v)
-		}
-	}
-	c.pass.missing = c.pass.missing[len(queried):]
-	c.idsPerQuery.Grow(len(queried), time.Now())
-	return resp, took, nil
+// warnFailing shows a warning in the status, which stays until a comparison is complete.
+func (c *reconciler) warnFailing(f *alert.Fault) {
+	c.pipeline.live.setWarning(warnReconcile, fmt.Sprintf(
+		"the open alerts could not be compared with what was sent: changes that SCOM showed late, "+
+			"and closes of alerts that it has removed, may be missing at the destination. Check the web console's load. %s",
+		faultText(f)))
 }

@@ -10,7 +10,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/retry"
-	"scomconnector/poller/share"
+	"scomconnector/poller/mirror"
 )
 
 // Some alerts need a decision at a time when no poll returns them. The reader keeps only their IDs
@@ -36,6 +36,9 @@ const (
 	// longQueueLength is the length at which a pager's queue counts as long. Resolves and closes
 	// are then not queued but reread later, so that the queue has capacity for new alerts.
 	longQueueLength = 1000
+	// maxStaleRereads is how many rows of a sweep from the Store are read again by ID. Beyond that, a
+	// list of all open alerts is quicker.
+	maxStaleRereads = 2000
 )
 
 // rereadCause is why an alert is read again.
@@ -43,6 +46,7 @@ type rereadCause uint8
 
 const (
 	rereadAfterHold        rereadCause = iota + 1 // the alert is delayed by HoldSeconds
+	rereadStaleRow                                // a sweep would send the alert, but its row is old; see mustRefresh
 	rereadAfterBriefLookup                        // the alert waits briefly for its rule or monitor to be fetched
 	rereadOlderRow                                // the row is older than the sent version, and must be verified
 	rereadInMaintenance                           // the alert is filtered out while in maintenance mode
@@ -102,10 +106,9 @@ type rereads struct {
 	polled           bool            // there was a poll since the last reread
 	undeliveredSince time.Time       // earliest undeliveredSince of all rereads
 	mayBeOverdue     bool            // some waiting changes may already be overdue at the destination
-	// verifyingOlderRows is set during a query for rereadOlderRow. verifiedOlderRows collects the
-	// older rows that SCOM still returns.
-	verifyingOlderRows bool
-	verifiedOlderRows  []*alert.Alert
+	staleRows        int             // at most this many rows of sweeps wait for rereadStaleRow
+	// verifiedOlderRows collects the older rows that a query for rereadOlderRow still returns.
+	verifiedOlderRows []*alert.Alert
 }
 
 // pending returns the rereads that are not canceled.
@@ -144,8 +147,16 @@ func (r *reader) scheduleReread(row *row, cause rereadCause) bool {
 	entry := reread{cause: cause, version: row.Version(), stored: row.known.Last.Version, lastSeen: now}
 	switch cause {
 	case rereadAfterHold:
-		entry.dueAt = r.query.start.Add(r.pipeline.policy.HoldEnd(row.Alert, &r.query.times).Sub(r.query.times.QueryStart) + decide.MaxClockError)
+		entry.dueAt = r.query.start.Add(r.pipeline.policy.HoldEnd(row.Alert, &r.query.times).Sub(r.query.mutes.scomNow) + decide.MaxClockError)
 		entry.undeliveredSince = entry.dueAt
+	case rereadStaleRow:
+		all.staleRows++
+		if all.staleRows == maxStaleRereads && r.query.Origin == mirror.FromStore {
+			r.pipeline.mirror.DistrustStore() // the sweep begins anew
+		}
+		if r.summaries.MustBeDecidedLast(row.Alert) { // rereads are sorted by this time
+			entry.dueAt = now
+		}
 	case rereadInMaintenance: // aligned across alerts and pipelines, so that few queries serve all
 		entry.dueAt = now.Add(watchInterval - now.Sub(now.Truncate(watchInterval)))
 	case rereadQueuedEvent: // aligned in the same way
@@ -158,7 +169,7 @@ func (r *reader) scheduleReread(row *row, cause rereadCause) bool {
 		// The reread is normally brought forward when the lookup of the rule or monitor ends. The
 		// due time set here is a fallback, in case SCOM deletes the alert.
 		unreadFor := min(delaySince(r.query.times.QueryStart, entry.version.LastModified),
-			max(r.cadence.interval, maxUsualPollInterval)+decide.MaxClockError)
+			max(r.pollInterval, maxUsualPollInterval)+decide.MaxClockError)
 		entry.dueAt = now.Add(maxConsoleLag)
 		entry.undeliveredSince = cmp.Or(previous.undeliveredSince, now.Add(-unreadFor))
 		if cause == rereadAfterLongLookup && len(all.list) <= alert.MaxQueryIDs {
@@ -168,7 +179,7 @@ func (r *reader) scheduleReread(row *row, cause rereadCause) bool {
 		}
 	case rereadOlderRow:
 		if previous.cause == rereadOlderRow && previous.stored == entry.stored {
-			if all.verifyingOlderRows && !row.known.InFlight {
+			if r.query.verifiesOlderRows && !row.known.InFlight {
 				all.verifiedOlderRows = append(all.verifiedOlderRows, new(*row.Alert))
 			}
 			return true
@@ -181,8 +192,8 @@ func (r *reader) scheduleReread(row *row, cause rereadCause) bool {
 
 // onDecided cancels the reread of an alert whose row was decided without waiting. A duplicate does
 // not cancel the verification of an older row, because it may come from a lagging console.
-func (c *rereads) onDecided(row *row) {
-	awaitsVerification := row.decision.Action == decide.Duplicate && !c.verifyingOlderRows && row.watch.reread.is(rereadOlderRow)
+func (r *reader) onDecided(row *row) {
+	awaitsVerification := row.decision.Action == decide.Duplicate && !r.query.verifiesOlderRows && row.watch.reread.is(rereadOlderRow)
 	if !awaitsVerification {
 		row.watch.cancelReread()
 	}
@@ -220,7 +231,7 @@ func (r *reader) dueRereads(now time.Time) (due []reread) {
 func (r *reader) runDueRereads(ctx context.Context) bool {
 	all := &r.rereads
 	began := time.Now()
-	if len(all.list) == 0 || !all.polled || began.Before(all.nextQueryAt) || r.window.IsMidCatchUp() {
+	if len(all.list) == 0 || !all.polled || began.Before(all.nextQueryAt) || r.feed.Progress().IsMidCatchUp {
 		return false
 	}
 	due := r.dueRereads(began)
@@ -229,29 +240,27 @@ func (r *reader) runDueRereads(ctx context.Context) bool {
 	}
 
 	all.polled = false
-	var took time.Duration
+	var pauses time.Duration
 	var err error
-	for err == nil && len(due) > 0 {
-		if took != 0 && time.Since(began) >= r.cadence.maxBurstDuration() {
-			break
-		}
+	for err == nil && len(due) > 0 && time.Since(began) < r.maxBurstDuration() {
 		var ids []alert.ID
 		cause := due[0].cause
 		for ; len(due) > 0 && due[0].cause == cause && len(ids) < all.idsPerQuery.Current; due = due[1:] {
 			ids = append(ids, due[0].version.ID)
 		}
-		err = r.rereadByID(ctx, ids, cause)
-		took += r.query.timing.Took
+		var pause time.Duration
+		pause, err = r.rereadByID(ctx, ids, cause)
+		pauses += pause
 	}
 
-	r.query.timing.Took = took
-	all.nextQueryAt = time.Now().Add(r.pauseAfterBacklog(r.query.timing))
-	_ = r.batcher.flush(ctx, nil) // fails only if ctx is canceled
+	all.nextQueryAt = time.Now().Add(pauses)
+	_ = r.batcher.flush(ctx, nil) // the next poll flushes again
 	return true
 }
 
-// rereadByID runs one query for the alerts, and reschedules the alerts that it leaves undecided.
-func (r *reader) rereadByID(ctx context.Context, ids []alert.ID, cause rereadCause) error {
+// rereadByID runs one query for the alerts, and reschedules the alerts that it leaves undecided. It
+// returns the pause that SCOM is due.
+func (r *reader) rereadByID(ctx context.Context, ids []alert.ID, cause rereadCause) (pause time.Duration, err error) {
 	all := &r.rereads
 	now := time.Now()
 	if first := r.watched.get(ids[0]).reread; first.is(rereadInMaintenance) {
@@ -259,14 +268,13 @@ func (r *reader) rereadByID(ctx context.Context, ids []alert.ID, cause rereadCau
 	}
 	// A query that verifies older rows is not limited to the configured SCOM groups, because an
 	// alert that is open at the destination is updated even if it has left them.
-	all.verifyingOlderRows = cause == rereadOlderRow
-	returned, err := r.queryByID(ctx, alert.Query{IDs: ids, InGroups: !all.verifyingOlderRows})
+	verifies := cause == rereadOlderRow
+	result, err := r.queryByID(ctx, idQuery{ids: ids, inGroups: !verifies, verifiesOlderRows: verifies})
 	r.acceptOlderRows(ctx)
-	all.verifyingOlderRows = false
 	switch {
 	case err == nil:
 		all.idsPerQuery.Grow(len(ids), now)
-	case !errors.Is(err, share.ErrStuck):
+	case !errors.Is(err, errStuck):
 		all.idsPerQuery.Shrink(len(ids), now)
 		r.log.Debug("alerts cannot be read again by id", "error", err)
 	}
@@ -274,7 +282,7 @@ func (r *reader) rereadByID(ctx context.Context, ids []alert.ID, cause rereadCau
 	for _, id := range ids {
 		switch entry := r.watched.get(id).reread; {
 		case entry == nil || entry.dueAt.After(now):
-		case err != nil || returned[id]:
+		case err != nil || result.isDecodable[id]:
 			entry.dueAt = now.Add(rereadInterval)
 			entry.undeliveredSince = cmp.Or(entry.undeliveredSince, now)
 		case entry.notReturned && now.Sub(entry.lastSeen) >= maxConsoleLag:
@@ -286,19 +294,7 @@ func (r *reader) rereadByID(ctx context.Context, ids []alert.ID, cause rereadCau
 			entry.notReturned = true
 		}
 	}
-	return err
-}
-
-// queryByID runs the query, and returns the alerts for which SCOM has returned a decodable row.
-func (r *reader) queryByID(ctx context.Context, q alert.Query) (returned map[alert.ID]bool, err error) {
-	returned = make(map[alert.ID]bool, len(q.IDs))
-	before := r.capacity
-	_, _, err = r.backgroundQuery(ctx, q, func(row alert.Row) { returned[row.ID] = row.Err == nil })
-	// Restore the last poll's findings about alerts that did not fit into the delivered map (the
-	// size-limited store of sent versions). A query by ID says nothing about those alerts.
-	r.capacity.oldestOverflow = before.oldestOverflow
-	r.capacity.full = before.full
-	return returned, err
+	return result.pause, err
 }
 
 // acceptOlderRows processes rows that are older than the sent version, but that SCOM still returns
@@ -337,8 +333,12 @@ func (r *reader) limitCursorToRereads(result *pollResult) {
 	all := &r.rereads
 	all.undeliveredSince = time.Time{}
 	all.mayBeOverdue = false
+	all.staleRows = 0
 	for _, entry := range all.pending() {
 		count[entry.cause]++
+		if entry.cause == rereadStaleRow && !entry.notReturned {
+			all.staleRows++
+		}
 		if r.limitsCursor(entry) {
 			result.position.Cursor = min(result.position.Cursor, alert.Oldest(entry.raisedAt, entry.version.LastModified)-1)
 		}
@@ -368,7 +368,7 @@ func (r *reader) mayBeOverdue(x *reread) bool {
 		return !x.notReturned
 	case rereadAfterBriefLookup:
 		age := r.query.times.QueryStart.Sub(x.version.LastModified)
-		return age > max(r.cadence.interval, maxUsualPollInterval)+decide.MaxClockError
+		return age > max(r.pollInterval, maxUsualPollInterval)+decide.MaxClockError
 	case rereadDeferredEnd:
 		return !x.notReturned && !r.pipeline.policy.IsPrecaution(x.version, r.pipeline.known(x.version.ID))
 	default:

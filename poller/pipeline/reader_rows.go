@@ -50,7 +50,7 @@ func (r *reader) processUnlessUnchanged(ctx context.Context, returned alert.Row)
 func (r *reader) hasNoOtherInputs(id alert.ID) bool {
 	p := r.pipeline
 	isSelectedByRow := !p.cfg.IsCatchAll && p.workflowNeeds == alert.WorkflowNeeds{}
-	return isSelectedByRow && !r.sendRequests.querying[id] && p.ledger.Entry(id) == ledger.Entry{}
+	return isSelectedByRow && !r.query.requested[id] && p.ledger.Entry(id) == ledger.Entry{}
 }
 
 // processRow evaluates one alert that SCOM has returned, and adds it to the current batch if it
@@ -76,7 +76,7 @@ func (r *reader) handleRow(ctx context.Context, row *row) error {
 		row.Alert = policy.ReopenIfFailed(row.Alert, row.known, &r.query.times)
 	}
 	row.watch.uncount()
-	if r.sendRequests.querying[row.ID] { // an operator's send request bypasses all rules
+	if r.query.requested[row.ID] { // an operator's send request bypasses all rules
 		return r.processRequestedRow(ctx, row)
 	}
 	if policy.WithdrawsWaiting() {
@@ -96,10 +96,20 @@ func (r *reader) handleRow(ctx context.Context, row *row) error {
 		return nil
 	}
 	row.decision, row.next = policy.Decide(row.Alert, row.known, &r.query.times)
+	if r.mustRefresh(row) && r.scheduleReread(row, rereadStaleRow) {
+		return nil
+	}
 	if mayBeHeld {
 		r.summarise(row)
 	}
 	return r.applyDecision(ctx, row)
+}
+
+// mustRefresh reports whether the alert must be read again before it is sent. It may have entered
+// maintenance mode since its row was read, or may have been deleted, and no poll shows either.
+func (r *reader) mustRefresh(row *row) bool {
+	isExacting := r.pipeline.policy.InterruptsPeople() || r.pipeline.cfg.UsesMaintenance
+	return r.query.isStale && row.decision.Action == decide.Send && isExacting
 }
 
 // applyDecision updates the alert's watch, and then skips, defers or batches the row.
@@ -148,7 +158,7 @@ func (r *reader) updateWatch(row *row) {
 // endWait ends the rereads of an alert that is decided, unless its queued event may yet be withdrawn.
 func (r *reader) endWait(row *row) {
 	if row.watch.reread != nil {
-		r.rereads.onDecided(row)
+		r.onDecided(row)
 	}
 	if r.pipeline.policy.WithdrawsWaiting() {
 		r.watchQueuedEvent(row)

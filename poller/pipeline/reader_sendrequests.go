@@ -18,14 +18,11 @@ const sendRequestRetryDelay = 10 * time.Second
 // alerts be sent regardless of the Filter. The reader queries these alerts by ID, between two
 // polls.
 type sendRequests struct {
-	// querying holds the alerts of the query in progress, and is nil at other times. A value is
-	// true until SCOM has returned the alert.
-	querying map[alert.ID]bool
 	// nextQueryAt delays the next query if the last query failed, or left a request unfulfilled.
 	nextQueryAt time.Time
 	// due lists the requested alerts for the next query.
 	due []alert.ID
-	// changed is closed when a new request arrives, which ends the reader's pause.
+	// changed is closed when a new request arrives, which prompts the reader's next step.
 	changed <-chan struct{}
 }
 
@@ -68,12 +65,7 @@ func (r *reader) isInFlight(id alert.ID) bool {
 func (r *reader) queryRequestedAlerts(ctx context.Context) {
 	requests := &r.sendRequests
 	requests.nextQueryAt = time.Now().Add(sendRequestRetryDelay)
-	requests.querying = make(map[alert.ID]bool, len(requests.due))
-	for _, id := range requests.due {
-		requests.querying[id] = true
-	}
-	returned, err := r.queryByID(ctx, alert.Query{IDs: slices.Clone(requests.due)})
-	requests.querying = nil
+	result, err := r.queryByID(ctx, idQuery{ids: requests.due, isRequested: true})
 	if !slices.ContainsFunc(requests.due, func(id alert.ID) bool { return !r.isInFlight(id) }) {
 		requests.nextQueryAt = time.Time{} // no request needs a retry, so a new request need not wait
 	}
@@ -84,7 +76,7 @@ func (r *reader) queryRequestedAlerts(ctx context.Context) {
 		}
 		return
 	}
-	gone := slices.DeleteFunc(slices.Clone(requests.due), func(id alert.ID) bool { return returned[id] })
+	gone := slices.DeleteFunc(slices.Clone(requests.due), func(id alert.ID) bool { return result.isDecodable[id] })
 	r.cancelSendRequests(ctx, gone)
 }
 
@@ -101,7 +93,7 @@ func (r *reader) cancelSendRequests(ctx context.Context, gone []alert.ID) {
 
 // processRequestedRow sends a requested alert in its current state, even if it was sent before.
 func (r *reader) processRequestedRow(ctx context.Context, row *row) error {
-	r.sendRequests.querying[row.ID] = false // a console may return the same row twice
+	r.query.requested[row.ID] = false // a console may return the same row twice
 	if r.isInFlight(row.ID) {
 		return nil
 	}

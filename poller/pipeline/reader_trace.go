@@ -33,7 +33,7 @@ func (r *reader) recordDecision(row *row) {
 	change.RepeatCause = row.decision.RepeatCause
 	if id, end := r.query.mutes.responsible(row.Alert, row.decision); id != "" {
 		change.Detail = id
-		change.Delay = r.clock.at(end).Sub(change.LastModified)
+		change.Delay = r.clock.At(end).Sub(change.LastModified)
 	}
 	if row.decision.Outcome == alert.OutcomeSummarised {
 		change.Detail = row.next.Baseline.HeldBy.ID().String()
@@ -50,7 +50,7 @@ func (r *reader) newChange(a *alert.Alert, outcome alert.Outcome) alert.Change {
 		At:      alert.MillisOf(time.Now()),
 	}
 	c.ReadAt = c.At
-	c.Delay = delaySince(r.clock.now(), c.LastModified)
+	c.Delay = delaySince(r.clock.Now(), c.LastModified)
 	return c
 }
 

@@ -148,7 +148,7 @@ func newVanishedTracker(p *Pipeline, log hclog.Logger, versions *inFlight) *vani
 
 // selectForClosing processes the result of a pass, and returns the alerts that may be closed: they
 // have been absent for long enough, and need no further confirmation.
-func (c *vanishedTracker) selectForClosing(p *reconcilePass) []alert.Version {
+func (c *vanishedTracker) selectForClosing(p *comparison) []alert.Version {
 	if p.groupMissing { // the alerts may be absent only because a configured SCOM group is missing
 		p.absent = nil
 		p.unqueried = nil
@@ -197,7 +197,7 @@ func (c *vanishedTracker) queryPriority(id alert.ID) int {
 // arrived during the pass applies only to the alerts that the previous pass missed. After a
 // pipeline's first pass it applies to the alerts of that pass, unless there are more than
 // inheritedCount.
-func (c *vanishedTracker) rememberMissed(p *reconcilePass) {
+func (c *vanishedTracker) rememberMissed(p *comparison) {
 	c.applyConfirmation()
 	first := c.missed == nil
 	c.missed = make(map[alert.ID]alert.Version, len(p.absent)+len(p.unqueried))
@@ -240,7 +240,7 @@ func (c *vanishedTracker) isCurrent(v alert.Version) bool {
 
 // updateAbsences stores the alerts that the pass found absent. It returns the alerts that have been
 // absent in the same version for minAbsence, or are confirmed as gone.
-func (c *vanishedTracker) updateAbsences(p *reconcilePass, now time.Time) (gone []alert.Version) {
+func (c *vanishedTracker) updateAbsences(p *comparison, now time.Time) (gone []alert.Version) {
 	before := c.absent
 	c.absent = make(map[alert.ID]absence, len(p.absent))
 	for _, v := range p.absent {

@@ -15,8 +15,8 @@ const (
 	// maxIdentityBytes limits the memory of identities. If an alert's identity does not fit and SCOM
 	// deletes the alert, an operator must close it at the destination.
 	maxIdentityBytes = 32 << 20
-	// sweepInterval is how often the watches of alerts that SCOM no longer returns are dropped.
-	sweepInterval = time.Hour
+	// dropInterval is how often the watches of alerts that SCOM no longer returns are dropped.
+	dropInterval = time.Hour
 )
 
 // watch is all that the reader remembers of one alert beside its ledger.Entry. It is not stored: the
@@ -95,7 +95,7 @@ type watched struct {
 	spare         *watch // an empty watch; most rows leave it empty, and so allocate nothing
 	optionalCount int
 	identityBytes int
-	sweptAt       time.Time
+	droppedAt     time.Time
 }
 
 // filteredRow is the last row of an alert that is only filtered out.
@@ -246,14 +246,14 @@ func (w *watch) uncount() {
 	w.withheld = withheld{filtered: w.filtered, closeHidden: w.closeHidden}
 }
 
-// sweep drops the watches of alerts that no query will return again, unless the destination may still
+// dropUnseen drops the watches of alerts that no query will return again, unless the destination may still
 // have them, or work on them is pending.
-func (ws *watched) sweep() {
-	if time.Since(ws.sweptAt) < sweepInterval {
+func (ws *watched) dropUnseen() {
+	if time.Since(ws.droppedAt) < dropInterval {
 		return
 	}
-	ws.sweptAt = time.Now()
-	oldest := alert.MillisOf(ws.sweptAt.Add(-sweepInterval - 3*ws.pipeline.cfg.ReconcileInterval))
+	ws.droppedAt = time.Now()
+	oldest := alert.MillisOf(ws.droppedAt.Add(-dropInterval - 3*ws.pipeline.cfg.ReconcileInterval))
 	for id, w := range ws.byAlert {
 		if w.seenAt < oldest {
 			ws.forgetUnlessOpen(id)

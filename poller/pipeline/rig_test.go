@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,7 +16,7 @@ import (
 	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
-	"scomconnector/poller/share"
+	"scomconnector/poller/mirror"
 	"scomconnector/test/logbuf"
 	"scomconnector/test/seeded"
 )
@@ -41,7 +42,8 @@ type rig struct {
 	echo    func(*alert.Alert, alert.Version) bool
 	orders  SendRequests
 	shared  *Shared
-	sharing share.Config
+	mirrors *mirrors
+	selects string // rigs that have the same mirrors and selection follow one mirror
 	pace    *retry.RateLimiter
 	lookups *fakeWorkflows // nil: the Filter needs none
 	stop    func() error   // ends the term and returns what Run did
@@ -57,7 +59,7 @@ func newRig(t *testing.T, change func(*Config)) *rig {
 	if change != nil {
 		change(&cfg)
 	}
-	return &rig{t: t, cfg: cfg, scom: newSCOM(), lam: &fakeLAM{}, enc: &fakeEncoder{}, state: newState()}
+	return &rig{t: t, cfg: cfg, scom: newSCOM(), lam: &fakeLAM{}, enc: &fakeEncoder{}, state: newState(), mirrors: &mirrors{}}
 }
 
 // begin starts a term.
@@ -69,9 +71,11 @@ func (r *rig) begin() {
 		enc, r.lam.encoded = r.real, true
 	}
 	sink := cmp.Or[Sink](r.sink, &session{fakeLAM: r.lam})
+	cfg := withRareReconciles(r.cfg)
+	followed, release := r.mirrors.acquire(r, cfg.MirrorConfig())
 	deps := Deps{
-		Source: r.scom, Sink: sink, Ledger: r.state.ledger(), Encoder: enc, Rand: seeded.Float64(1), IsEcho: r.echo, Alarms: r.alarms, SendRequests: r.orders,
-		Pace: r.pace, Log: hclog.New(&hclog.LoggerOptions{Output: &r.log}), Shared: r.shared, Sharing: r.sharing,
+		Mirror: followed, Sink: sink, Ledger: r.state.ledger(), Encoder: enc, Rand: seeded.Float64(1), IsEcho: r.echo, Alarms: r.alarms, SendRequests: r.orders,
+		Pace: r.pace, Log: hclog.New(&hclog.LoggerOptions{Output: &r.log}), Shared: r.shared,
 		InFlightLimit: r.inFlightLimit, CountFitting: r.countFitting, Mutes: r.mutes.get,
 		MayCloseBack: func(alert.ID) bool { return false },
 	}
@@ -79,16 +83,57 @@ func (r *rig) begin() {
 		deps.WorkflowNeeds, deps.Workflows, deps.StrictFilter = alert.WorkflowNeeds{Filter: alert.NeedRule},
 			r.lookups, func(a *alert.Alert) bool { return a.Workflow != nil }
 	}
-	r.p = New(withRareReconciles(r.cfg), deps)
+	r.p = New(cfg, deps)
 	done := make(chan error, 1)
 	p := r.p
-	go func() { done <- p.Run(ctx) }()
+	go func() {
+		err := p.Run(ctx)
+		release()
+		done <- err
+	}()
 	r.stop = func() error {
 		cancel()
 		return <-done
 	}
 	r.t.Cleanup(cancel)
 }
+
+// mirrors are those of one leader. Each lasts while a pipeline follows it.
+type mirrors struct {
+	mu        sync.Mutex
+	budget    mirror.Budget
+	running   map[string]*mirror.Mirror // by selection
+	followers map[string]int
+}
+
+func (all *mirrors) acquire(r *rig, cfg mirror.Config) (_ *mirror.Mirror, release func()) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.running == nil {
+		all.running, all.followers = map[string]*mirror.Mirror{}, map[string]int{}
+	}
+	if all.followers[r.selects] == 0 {
+		all.running[r.selects] = mirror.New(cfg, mirror.Deps{
+			Source: r.scom, Budget: &all.budget, Rand: seeded.Float64(1), OnQuery: func(context.Context, error, time.Duration) {},
+			Log: hclog.New(&hclog.LoggerOptions{Output: &r.log}),
+		})
+		time.AfterFunc(time.Nanosecond, all.running[r.selects].Start) // after all pipelines that begin now
+	}
+	all.followers[r.selects]++
+	m := all.running[r.selects]
+	return m, func() {
+		all.mu.Lock()
+		all.followers[r.selects]--
+		isLast := all.followers[r.selects] == 0
+		all.mu.Unlock()
+		if isLast {
+			m.Close()
+		}
+	}
+}
+
+// idleMirror is for a pipeline that does not run.
+func idleMirror() *mirror.Mirror { return mirror.New(Defaults().MirrorConfig(), mirror.Deps{}) }
 
 // end ends the term; a clean end is expected.
 func (r *rig) end() {

@@ -13,6 +13,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/ledger"
+	"scomconnector/poller/mirror"
 	"scomconnector/poller/rejections"
 )
 
@@ -30,10 +31,10 @@ type sender struct {
 	// Set once, by newSender.
 	pipeline *Pipeline
 	log      hclog.Logger
-	clock    *clock    // estimates SCOM's time
-	inFlight *inFlight // versions that were read from SCOM, but are not committed yet
-	queue    *queue    // work from the reader, or from the pacer if there is one
-	gate     *gate     // pauses the reader
+	clock    *mirror.Clock // estimates SCOM's time
+	inFlight *inFlight     // versions that were read from SCOM, but are not committed yet
+	queue    *queue        // work from the reader, or from the pacer if there is one
+	gate     *gate         // pauses the reader
 	counters rowCounters
 	options  alert.PublishOptions
 
@@ -65,7 +66,7 @@ type sender struct {
 }
 
 // newSender returns a sender that continues from the ledger's position.
-func newSender(p *Pipeline, scomClock *clock, versions *inFlight, workQueue *queue, readGate *gate) *sender {
+func newSender(p *Pipeline, scomClock *mirror.Clock, versions *inFlight, workQueue *queue, readGate *gate) *sender {
 	s := &sender{
 		pipeline: p,
 		log:      p.log.Named("send"),
@@ -115,7 +116,6 @@ func newSender(p *Pipeline, scomClock *clock, versions *inFlight, workQueue *que
 	s.newFilterPending = p.ledger.Flags().NewFilter
 	p.live.mu.Lock()
 	p.live.inFlight = versions
-	p.live.clock = scomClock
 	p.live.mu.Unlock()
 	return s
 }
@@ -377,7 +377,7 @@ func (s *sender) publish(ctx context.Context, events []alert.Event) alert.Delive
 // processResults adds the delivered events to the uncommitted work, and returns the pending ones.
 func (s *sender) processResults(events []alert.Event, delivery alert.Delivery) (pending []alert.Event) {
 	var accepted acceptedCounts
-	scomNow := s.clock.now()
+	scomNow := s.clock.Now()
 	localNow := alert.MillisOf(time.Now())
 	for i := range events {
 		e := &events[i] // a pointer, because an Event is large

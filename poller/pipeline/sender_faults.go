@@ -120,7 +120,7 @@ func (s *sender) endPostFault() {
 	// exact end is unknown: it may be any time after the last failed post. So that time is used.
 	now := time.Now()
 	if fault.LastTry.After(s.pipeline.AlarmsMutedUntil(now)) {
-		s.selfEvents.ScheduleReport(now.Add(-fault.Lasted), now, s.clock.now())
+		s.selfEvents.ScheduleReport(now.Add(-fault.Lasted), now, s.clock.Now())
 	}
 }
 

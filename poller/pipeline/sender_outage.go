@@ -9,6 +9,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/ledger"
+	"scomconnector/poller/mirror"
 	"scomconnector/poller/rejections"
 )
 
@@ -123,7 +124,7 @@ func (s *sender) onOutage(failure *alert.Outage) time.Duration {
 	wait := s.retryDelay(failure, now.Sub(s.outage.lastPostAt))
 	// Try once more just before the outage alarm is due, so that no alarm is raised for a
 	// destination that has recovered since the last try.
-	untilLastTry := s.pipeline.cfg.OutageAlertAfter - lastRetryMargin - fault.Lasted
+	untilLastTry := s.pipeline.cfg.OutageAlertAfter - mirror.LastRetryMargin - fault.Lasted
 	if untilLastTry > 0 && !failure.RateLimited && !failure.SelfImposed {
 		wait = min(wait, max(untilLastTry, rejections.MinPause))
 	}

@@ -149,13 +149,14 @@ func (p *Pipeline) resendEventOf(v alert.Version) alert.Event {
 // it) if the event needs that. The alert is nil if SCOM returns no usable row. unusable is the
 // error of a row that cannot be decoded.
 func (p *Pipeline) readByID(ctx context.Context, id alert.ID) (a *alert.Alert, unusable, err error) {
-	_, err = p.source.Poll(ctx, alert.Query{IDs: []alert.ID{id}}, func(row alert.Row) error {
+	refreshed, err := p.mirror.Refresh(ctx, []alert.ID{id})
+	for _, packed := range refreshed.Rows {
+		row := packed.Unpack(new(alert.Alert))
 		unusable = row.Err
 		if unusable == nil {
-			a = p.policy.ReopenIfFailed(new(*row.Alert), p.known(id), &decide.Times{})
+			a = p.policy.ReopenIfFailed(row.Alert, p.known(id), &decide.Times{})
 		}
-		return nil
-	})
+	}
 	if err == nil && a != nil && p.attachWorkflow(a) < p.workflowNeeds.Max() && !p.policy.IsEndState(a.ResolutionState) {
 		err = p.workflows.LookUpWorkflows(ctx, []alert.WorkflowRef{a.WorkflowRef()},
 			p.workflowNeeds.Max() == alert.NeedKnowledge)
@@ -231,7 +232,7 @@ func (s *sender) resendParked(ctx context.Context, r *resendRequest) (ResendResu
 	case delivery.Err != nil && len(delivery.Err.Suspects) > 0:
 		return s.onResendRejected(ctx, entry, delivery.Err.Suspects[0])
 	case slices.Contains(delivery.Results, alert.EventUnneeded):
-		s.recordUnneeded(&r.event, s.clock.now(), alert.MillisOf(time.Now()))
+		s.recordUnneeded(&r.event, s.clock.Now(), alert.MillisOf(time.Now()))
 		return finish(ResendSuperseded)
 	case len(delivery.Results) != 1 || delivery.Results[0] != alert.EventAccepted:
 		if s.isStopped(ctx) {
@@ -294,7 +295,7 @@ func (s *sender) onResendAccepted(r *resendRequest, delivery alert.Delivery) {
 	s.countAccepted(delivery, acceptedCounts{changes: 1})
 	s.endPageFault(&r.event)
 	s.pipeline.firing.onAccepted(&r.event, s.pipeline.encoder)
-	s.recordDelivered(&r.event, delivery.Endpoint, delivery.Receipt(0), s.clock.now(), alert.MillisOf(time.Now()))
+	s.recordDelivered(&r.event, delivery.Endpoint, delivery.Receipt(0), s.clock.Now(), alert.MillisOf(time.Now()))
 	if !delivery.OnlyClosesWork {
 		s.onDestinationUp()
 	}

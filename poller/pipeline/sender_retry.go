@@ -111,7 +111,7 @@ func (s *sender) retryEvents(ctx context.Context, events []alert.Event) (down bo
 			s.reportRejected(&action.Event, action.Rejection)
 		case rejections.ActionUnneeded:
 			s.uncommitted.recordOnly = append(s.uncommitted.recordOnly, s.delivered(&action.Event))
-			s.recordUnneeded(&action.Event, s.clock.now(), alert.MillisOf(time.Now()))
+			s.recordUnneeded(&action.Event, s.clock.Now(), alert.MillisOf(time.Now()))
 		case rejections.ActionPark:
 			because := "accepts others"
 			if action.Rejection.Unsendable {

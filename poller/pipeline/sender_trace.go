@@ -50,7 +50,7 @@ func (s *sender) recordRejected(e *alert.Event, rejection alert.Rejection, outco
 		Facts:    e.Facts,
 		Outcome:  outcome,
 		At:       alert.MillisOf(time.Now()),
-		Delay:    delaySince(s.clock.now(), e.LastModified),
+		Delay:    delaySince(s.clock.Now(), e.LastModified),
 		Endpoint: rejection.Endpoint,
 		Status:   rejection.Status,
 		Detail:   rejection.ResponseText,

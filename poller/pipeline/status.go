@@ -168,13 +168,17 @@ func (p *Pipeline) Status() Status {
 	}
 	live.reportOutage(&s, p.cfg)
 	versions := live.inFlight
-	scomClock := live.clock
 	readUpTo := live.readUpTo
 	commitError := live.commitError
 	limit := live.rateLimit
-	s.MoreWaiting = live.queueFull.Load() || !live.readOnce || readUpTo != 0 ||
-		s.RetriesPosts() || s.Blocked != ""
+	s.MoreWaiting = live.queueFull.Load() || readUpTo != 0 || time.Now().After(live.countedUntil) || s.Blocked != ""
 	live.mu.Unlock()
+
+	if s.Phase != PhaseStopped {
+		activity := p.feed.Activity()
+		s.Phase, s.Progress = p.phaseOf(activity)
+		s.SCOMNextTry = activity.NextTry
+	}
 
 	s.Name = p.cfg.Name
 	s.Stream = p.cfg.Stream
@@ -191,6 +195,9 @@ func (p *Pipeline) Status() Status {
 	if versions != nil {
 		oldest, s.Undelivered = versions.oldest()
 	}
+	undecided, isPartial := live.waiting.count()
+	s.Undelivered += undecided
+	s.MoreWaiting = s.MoreWaiting || isPartial
 	p.reportRateLimit(&s, limit)
 	s.Skipped = int(live.skipped.Load())
 	s.Acknowledged = int(live.acknowledged.Load())
@@ -198,15 +205,12 @@ func (p *Pipeline) Status() Status {
 	s.OnHold = int(live.onHold.Load())
 	s.RereadInterval = time.Duration(live.rereadInterval.Load())
 
-	isBehind := !s.BehindAt.IsZero() && time.Now().After(s.BehindAt)
-	startsWithBacklog := s.Starting && s.Undelivered > s.Retrying
-	s.MoreWaiting = s.MoreWaiting || isBehind || startsWithBacklog
 	s.overridePhase(commitError != "")
 	s.Cursor = p.ledger.Position().Cursor
 	if versions == nil {
 		return s
 	}
-	s.setLag(scomClock.now(), oldest, readUpTo)
+	s.setLag(p.mirror.Clock().Now(), oldest, readUpTo)
 	return s
 }
 

@@ -12,18 +12,21 @@ import (
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/ledger"
+	"scomconnector/poller/mirror"
 )
 
 // liveStatus is the mutable state from which Pipeline.Status makes its snapshots. It is safe for
 // concurrent use: mu guards all fields that are not atomic.
 type liveStatus struct {
 	queueFull atomic.Bool // the reader is waiting for the sender, so SCOM has more changes than Status.Undelivered counts
+	waiting   waitingRows
 
 	mu       sync.Mutex
 	status   Status       // the fields that Pipeline.Status does not compute
 	inFlight *inFlight    // versions that were read but are not committed; nil before Run
-	clock    *clock       // estimates SCOM's time; nil before Run
 	readUpTo alert.Millis // how far SCOM has been read; zero if up to the present
+	// countedUntil is until when no change can be waiting that the reader has not counted.
+	countedUntil time.Time
 	// faultsCountedAt is when faultsLocked last updated the durations of the faults.
 	faultsCountedAt time.Time
 	// The current run of failed polls, which Status.SCOMTries counts.
@@ -50,13 +53,6 @@ func (live *liveStatus) set(change func(*Status)) {
 	live.mu.Lock()
 	defer live.mu.Unlock()
 	change(&live.status)
-}
-
-func (live *liveStatus) setPhase(phase, progress string) {
-	live.set(func(s *Status) {
-		s.Phase = phase
-		s.Progress = progress
-	})
 }
 
 // reportRereadInterval sets Status.RereadInterval: the time between the last two checks of the
@@ -112,6 +108,7 @@ func (live *liveStatus) onPollFailed(
 	live.allConsolesFailed = live.allConsolesFailed || f.AllConsolesFailed
 	live.allQueriesFailed = live.allQueriesFailed || f.AllConsolesFailed && !narrowed
 	live.readUpTo = readUpTo
+	live.countedUntil = time.Time{}
 	return isNew
 }
 
@@ -140,13 +137,6 @@ func (live *liveStatus) setReadUpTo(readUpTo alert.Millis) {
 	live.mu.Lock()
 	defer live.mu.Unlock()
 	live.readUpTo = readUpTo
-}
-
-// scomDownSince returns the time from which SCOM's outage counts towards its alarm.
-func (live *liveStatus) scomDownSince() time.Time {
-	live.mu.Lock()
-	defer live.mu.Unlock()
-	return live.scomDownSinceLocked()
 }
 
 // isSCOMAlarmDue reports whether polls have failed for long enough, or often enough, to raise the
@@ -224,7 +214,7 @@ func (live *liveStatus) alarmInput(cfg Config, now time.Time) (in alarms.Input, 
 		SCOMDownTooLong: live.isSCOMAlarmDue(cfg, now),
 		ReadOnce:        live.readOnce,
 	}
-	in.SCOMDownConfirmed = live.isSCOMAlarmDue(cfg, live.unreadableUntil.Add(lastRetryMargin))
+	in.SCOMDownConfirmed = live.isSCOMAlarmDue(cfg, live.unreadableUntil.Add(mirror.LastRetryMargin))
 	in.SCOMDown = alarms.Alarm{
 		Kind:     alarms.KindSCOMOutage,
 		Headline: alert.CauseSCOMDown.Headline(poll.Cause, poll.Server),

@@ -136,7 +136,7 @@ func TestOutagesAreCountedByTheMonotonicClock(t *testing.T) {
 	isMonotonic := func(at time.Time) bool { return strings.Contains(at.String(), " m=") }
 	live := liveStatus{faultsCountedAt: now}
 	live.onPollFailed(&alert.Fault{AllConsolesFailed: true, Err: errors.New("switched off")}, now, 0, false)
-	if since := live.scomDownSince(); !isMonotonic(since) {
+	if since := live.scomDownSinceLocked(); !isMonotonic(since) {
 		t.Errorf("counted from %v, want a monotonic reading", since)
 	}
 	if since := live.onPollSucceeded(now.Add(time.Minute)); !isMonotonic(since) {

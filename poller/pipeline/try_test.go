@@ -51,24 +51,3 @@ func TestTrySCOMEndsThePauseAfterAFailureAndNoOther(t *testing.T) {
 		r.end()
 	})
 }
-
-// While the LAM is away SCOM is not asked at all: there is no next try.
-func TestThereIsNoNextTryWhileNothingIsRead(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t, func(c *Config) { c.ReconcileInterval = 0 })
-		r.begin()
-		r.pass(time.Minute)
-		r.lam.set(func(l *fakeLAM) { l.away = true })
-		r.scom.set(1, 0, 0)
-		r.pass(time.Minute)
-		if s := r.p.Status(); !s.SCOMNextTry.IsZero() || r.p.TrySCOM() || s.Undelivered != 1 || !s.MoreWaiting {
-			t.Errorf("the status says %+v, want one alert and perhaps more to wait", s)
-		}
-		r.lam.set(func(l *fakeLAM) { l.away = false })
-		r.pass(10 * time.Minute)
-		if s := r.p.Status(); s.Undelivered != 0 || s.MoreWaiting {
-			t.Errorf("afterwards the status says %+v", s)
-		}
-		r.end()
-	})
-}

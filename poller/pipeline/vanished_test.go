@@ -14,7 +14,7 @@ func TestNoDestinationClosesVanishedAlertsWhileAnyWaitsForAConfirmation(t *testi
 		shared := &Shared{}
 		all := newRig(t, func(c *Config) { c.ReconcileInterval = 24 * time.Hour })
 		few := newRig(t, func(c *Config) { c.Name = "few" })
-		all.shared, few.shared, few.sharing.Selection = shared, shared, "few"
+		all.shared, few.shared, few.selects = shared, shared, "few"
 		few.scom, few.enc.wants = all.scom, func(a *alert.Alert) bool { return a.ID[15] <= 4 }
 		all.setRange(0, 108, 0)
 		all.begin()
@@ -52,7 +52,7 @@ func TestADestinationAsksIfMostOfItsAlertsVanish(t *testing.T) {
 
 func TestAConfirmationCoversOnlyTheAlertsThatWereCounted(t *testing.T) {
 	testmain.SkipUnlessReal(t)
-	for name, counted := range map[string]int{"none": 0, "some": 30, "more than a pass asks for": maxAbsentPerPass + 300} {
+	for name, counted := range map[string]int{"none": 0, "some": 30, "more than a pass asks for": maxAbsentPerComparison + 300} {
 		runInBubble(t, name, func(t *testing.T) {
 			r := newRig(t, nil)
 			all := counted + 200

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/pipeline"
+	"scomconnector/poller/mirror"
 	"scomconnector/poller/source/computers"
 	"scomconnector/publisher/normalise"
 )
@@ -70,7 +70,7 @@ func (s *watcherQueryState) hasFailedFor(d time.Duration) bool {
 // addToResponse runs the watcher query if it is due. It adds the query's counts, duration and
 // failures to total, the combined response for the SCOM groups.
 func (d *DeadServers) addToResponse(
-	ctx context.Context, s pipeline.Source, groups []string, q alert.Query, row func(alert.Row) error,
+	ctx context.Context, s mirror.Source, groups []string, q alert.Query, row func(alert.Row) error,
 	total *alert.Response,
 ) error {
 	if !d.mayHaveComputers(ctx, groups, &total.HostStatus) {
@@ -196,7 +196,7 @@ var errWatcherTimeout = errors.New("SCOM does not answer it in time")
 // poll runs the watcher query. The result fault is a failure of the query itself. The result err is
 // an error from the row callback or the context.
 func (d *DeadServers) poll(
-	ctx context.Context, s pipeline.Source, groups []string, q alert.Query, row func(alert.Row) error, idleTimeout time.Duration,
+	ctx context.Context, s mirror.Source, groups []string, q alert.Query, row func(alert.Row) error, idleTimeout time.Duration,
 ) (response alert.Response, fault, err error) {
 	queryCtx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -8,14 +8,14 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
-	"scomconnector/poller/pipeline"
+	"scomconnector/poller/mirror"
 )
 
-// groupSource is a pipeline.Source that reads the alerts of some of SCOM's groups of monitored
+// groupSource is a mirror.Source that reads the alerts of some of SCOM's groups of monitored
 // objects, with one query for each group. An alert whose object is in two groups is returned twice,
 // which is harmless because a pipeline tolerates duplicates in any response.
 type groupSource struct {
-	pipeline.Source
+	mirror.Source
 	names []string
 	// deadServers adds the alerts about monitored servers that have stopped responding. SCOM raises
 	// them on objects outside the groups. It is nil for a source of SCOM's events.
@@ -23,7 +23,7 @@ type groupSource struct {
 }
 
 // LimitToGroups limits a source to the named groups. Without names it returns the source itself.
-func LimitToGroups(s pipeline.Source, names []string, deadServers *DeadServers) pipeline.Source {
+func LimitToGroups(s mirror.Source, names []string, deadServers *DeadServers) mirror.Source {
 	if len(names) == 0 {
 		return s
 	}

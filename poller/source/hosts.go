@@ -5,15 +5,15 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/pipeline"
+	"scomconnector/poller/mirror"
 	"scomconnector/poller/source/computers"
 	"scomconnector/publisher/normalise"
 )
 
-// Hosts is a pipeline.Source that sets the Computer of alerts whose host name is ambiguous,
+// Hosts is a mirror.Source that sets the Computer of alerts whose host name is ambiguous,
 // using SCOM's list of computers.
 type Hosts struct {
-	pipeline.Source
+	mirror.Source
 	Lists *computers.Lists
 	// ListTimeout is how long a query may wait for the first read of the list of computers. It is
 	// set for an operator's query, which runs only once. It is zero for a pipeline, which polls
@@ -78,7 +78,7 @@ const maxPostponedRows = 5000
 // still missing then, or if maxPostponedRows are already waiting. The response is then marked
 // Incomplete.
 func pollWithPostponing(
-	ctx context.Context, s pipeline.Source, q alert.Query, row func(alert.Row) error,
+	ctx context.Context, s mirror.Source, q alert.Query, row func(alert.Row) error,
 	classify func(*alert.Alert) rowAction,
 ) (alert.Response, error) {
 	var postponed []alert.Alert

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/pipeline"
+	"scomconnector/poller/mirror"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/poller/source/computers"
@@ -65,7 +65,7 @@ func BenchmarkALargeListOfComputers(b *testing.B) {
 	b.ReportMetric(beside.Seconds()*1000/float64(b.N), "ms/poll-beside-list")
 }
 
-func timePoll(ctx context.Context, b *testing.B, s pipeline.Source) time.Duration {
+func timePoll(ctx context.Context, b *testing.B, s mirror.Source) time.Duration {
 	began := time.Now()
 	if answer, err := s.Poll(ctx, alert.Query{Open: true}, func(alert.Row) error { return nil }); err != nil || answer.Rows != 1 || answer.Incomplete {
 		b.Fatalf("got %+v, %v", answer, err)

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/pipeline"
+	"scomconnector/poller/mirror"
 	"scomconnector/poller/source/computers"
 	"scomconnector/publisher/normalise"
 )
@@ -30,13 +30,13 @@ const (
 	groupFaultMaxAge = 3 * time.Minute
 )
 
-// Membership is the pipeline.Source of a catch-all whose teams select by SCOM groups. It sets
+// Membership is the mirror.Source of a catch-all whose teams select by SCOM groups. It sets
 // Alert.Groups, and is safe for concurrent use.
 //
 // It queries each group by id, after the pipeline's query has ended. A second query by time would
 // miss the alerts that are raised or changed between the two, and the catch-all would page for them.
 type Membership struct {
-	pipeline.Source
+	mirror.Source
 	Groups []string
 	Lists  *computers.Lists
 	// Matters reports whether the catch-all may select the alert if it is in no group. Other alerts

@@ -44,12 +44,6 @@ func (w *Window) detectStep(date alert.Millis, now time.Time) {
 	w.previousDate = date
 }
 
-// DateIsOld reports whether the console's clock was last read more than FullReadInterval ago, and
-// no probe (an empty test query) is about to read it.
-func (w *Window) DateIsOld(now time.Time) bool {
-	return !w.limit.needsProbe && !w.queriedAt.IsZero() && now.Sub(w.queriedAt) > FullReadInterval
-}
-
 // FollowClock handles a clock in SCOM that was set back. New changes may then have times before the
 // cursor, or before the floor (the time of the first start). In that case, FollowClock returns the
 // earliest time that those changes can have, and lowers the cursor and the floor to it. Otherwise
@@ -62,7 +56,7 @@ func (w *Window) FollowClock(date alert.Millis, began, end time.Time) (to alert.
 	}
 	w.detectStep(date, end)
 
-	position := max(w.cursor, w.floor)
+	position := w.latestPosition()
 	to = date.Add(-began.Sub(w.respondedAt)) // time of the last response, by SCOM's current clock
 	guessed = w.respondedAt.IsZero()
 	if guessed {
@@ -78,6 +72,7 @@ func (w *Window) FollowClock(date alert.Millis, began, end time.Time) (to alert.
 	to = to.Add(-lasted) // the clock may have been set back while the last response was being read
 	w.cursor = min(w.cursor, to)
 	w.floor = min(w.floor, to)
+	w.served = min(w.served, to)
 	w.consoleDate = date
 	w.newestSeen = min(w.newestSeen, to)
 	w.readUpTo = 0

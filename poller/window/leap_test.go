@@ -61,7 +61,7 @@ func TestALeapThatFailsIsReadInSlicesAndSetsNoLimit(t *testing.T) {
 		t.Errorf("got %+v, want the second slice", p.Query)
 	}
 	w.OnResponse(p, Response{Date: server}, at)
-	if w.Progress().HasRowLimit {
+	if w.limit.maxRows != 0 {
 		t.Error("the console counts as limited")
 	}
 }

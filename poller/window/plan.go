@@ -22,10 +22,8 @@ const (
 	KindFast                      // polls only the newest changes
 )
 
-// ReturnsAll reports whether a query of this kind reads far enough back to return the rows that
-// were left out earlier, when the list of sent alerts was full. A catch-up may need several queries
-// to return them all.
-func (k Kind) ReturnsAll() bool { return k != KindDate && k != KindProbe && k != KindFast }
+// IsRegular reports whether the query is a poll for the latest changes.
+func (k Kind) IsRegular() bool { return k == KindFull || k == KindFast }
 
 // CatchingUp reports whether the query reads changes that were missed.
 func (k Kind) CatchingUp() bool { return k == KindSlice || k == KindLastSlice }
@@ -45,16 +43,6 @@ type Plan struct {
 	// is the span in which hardly any rows are expected.
 	QuietSpan Span
 }
-
-// Depth is how far back a poll reads.
-type Depth uint8
-
-// The depths of a poll, from the shallowest to the deepest.
-const (
-	DepthNarrow Depth = iota // a fast poll that leaves out the rows of the last large response
-	DepthFast                // only the newest changes
-	DepthFull                // all changes since Config.Overlap before the cursor
-)
 
 // fullReadFrom returns where a read must begin to return all changes since the cursor.
 func (w *Window) fullReadFrom() alert.Millis {
@@ -88,6 +76,8 @@ func (w *Window) choosePlan(now time.Time, serverNow alert.Millis) Plan {
 	switch {
 	case w.limit.needsProbe:
 		return Plan{Kind: KindProbe, Query: probeQuery}
+	case !w.started && w.cfg.FromNow:
+		return DatePlan
 	case !w.started && w.cfg.Events && serverNow != 0:
 		// SCOM's events have no open state, so they need no first read. The catch-up reads them
 		// all.
@@ -100,8 +90,9 @@ func (w *Window) choosePlan(now time.Time, serverNow alert.Millis) Plan {
 
 	from := w.fullReadFrom()
 	reach := max(w.readUpTo, from)
-	due := w.DueDepth(now)
-	full := w.newestPlausible == 0 || due == DepthFull
+	isNarrow := now.Before(w.narrowUntil)
+	isFullReadDue := !isNarrow && now.Sub(w.lastFullReadAt) >= FullReadInterval
+	full := w.newestPlausible == 0 || w.lastFullReadAt.IsZero() || w.fullReadRequested || isFullReadDue
 	if w.catchingUp {
 		from = w.readUpTo
 	} else if full && w.limit.isExceededBy(w.passRows) {
@@ -125,36 +116,11 @@ func (w *Window) choosePlan(now time.Time, serverNow alert.Millis) Plan {
 		return Plan{Kind: KindLastSlice, Query: alert.Query{From: from, Slow: true}, SlicesLeft: 1}
 	case full:
 		return Plan{Kind: KindFull, Query: alert.Query{From: from}}
-	case due == DepthNarrow:
+	case isNarrow:
 		return Plan{Kind: KindFast, Query: alert.Query{From: max(from, w.fastPollFrom(), w.narrowFrom)}, Narrow: true}
 	}
 	return Plan{Kind: KindFast, Query: alert.Query{From: max(from, alert.Oldest(w.fastPollFrom(), w.skippedFrom))}}
 }
-
-// DueDepth returns the depth that a poll needs now.
-func (w *Window) DueDepth(now time.Time) Depth {
-	switch {
-	case w.lastFullReadAt.IsZero() || w.fullReadRequested:
-		return DepthFull
-	case now.Before(w.narrowUntil):
-		return DepthNarrow
-	case now.Sub(w.lastFullReadAt) >= max(FullReadInterval, w.minFullReadGap):
-		return DepthFull
-	}
-	return DepthFast
-}
-
-// Deepen makes the next poll read at least as far back as the given depth. Pipelines that share
-// their queries use it so that their deep polls fall due at the same time.
-func (w *Window) Deepen(d Depth) {
-	if d > DepthNarrow {
-		w.narrowUntil = time.Time{}
-	}
-	w.fullReadRequested = d == DepthFull
-}
-
-// SpaceFullReads sets the minimum time between two full reads.
-func (w *Window) SpaceFullReads(d time.Duration) { w.minFullReadGap = d }
 
 // NarrowUntil makes polls narrow until t: they leave out the rows of the last large response, that
 // is, the last one with many rows (see NarrowPastNewest). Narrow polls are cheap, so they can run

@@ -20,11 +20,7 @@ type Response struct {
 	// NewestSettled is the greatest LastModified among the rows up to Plan.SettledUpTo. No earlier
 	// row can still appear late.
 	NewestSettled alert.Millis
-	// OldestOverflow is the time of the oldest row that did not fit into the delivered map (the
-	// size-limited list of sent alerts), or zero if all rows fitted.
-	OldestOverflow alert.Millis
-	MapFull        bool // the delivered map has no capacity even for a new alert of severity Error
-	OtherConsole   bool // the response is not from the console that failed last
+	OtherConsole  bool // the response is not from the console that failed last
 }
 
 // OnResponse updates the window after the response to p was read completely. startedAt is when the
@@ -45,9 +41,6 @@ func (w *Window) OnResponse(p Plan, resp Response, startedAt time.Time) {
 	}
 
 	w.limit.onResponse(resp.Rows, cmp.Or(resp.Date, resp.LocalTime))
-	if resp.OldestOverflow != 0 && !w.started {
-		return // the first read is not complete
-	}
 	switch p.Kind {
 	case KindDate:
 		// The floor is the time of the first start, and older alerts are skipped. It is stored only
@@ -84,30 +77,8 @@ func (w *Window) OnResponse(p Plan, resp Response, startedAt time.Time) {
 		// would never be read.
 		w.advanceCursor(resp, complete, startedAt)
 	}
-
-	if resp.OldestOverflow != 0 && p.Kind == KindSlice && w.cfg.Events {
-		// Some events did not fit into the delivered map. So repeat this catch-up query, from as
-		// far back as the map remembers sent events. Also lower newestSeen: if the repeated query
-		// is made smaller, the cursor must not move to the rows of this response.
-		w.readUpTo = w.EarliestRead()
-		w.catchingUp = true
-		w.newestSeen = min(w.newestSeen, resp.OldestOverflow)
-		if complete {
-			w.readUpTo = max(w.readUpTo, p.Query.From)
-		}
-		return
-	}
 	w.updateProgress(p, resp, startedAt)
-	if resp.OldestOverflow != 0 && resp.MapFull {
-		// Fast polls begin after the row that did not fit, so force a full read to get that row
-		// again.
-		w.lastFullReadAt = time.Time{}
-	}
 }
-
-// IsMidCatchUp reports whether a catch-up on alerts has begun, and some of its queries (slices) are
-// still to come.
-func (w *Window) IsMidCatchUp() bool { return w.catchingUp && !w.cfg.Events }
 
 // startAt sets the initial cursor, which ends the first read.
 func (w *Window) startAt(cursor alert.Millis) {
@@ -145,9 +116,6 @@ func (w *Window) advanceCursor(resp Response, complete bool, startedAt time.Time
 	if startedAt.Before(w.clockStep.until) {
 		// The jump may have undone an earlier jump back, so stay maxClockSetback further behind.
 		to = min(resp.NewestSettled, w.clockStep.settledUpTo).Add(-maxClockSetback)
-	}
-	if resp.OldestOverflow != 0 {
-		to = min(to, resp.OldestOverflow-1)
 	}
 	settled := resp.LocalTime.Add(maxLeadWithoutDate)
 	if resp.Date != 0 {

@@ -1,11 +1,11 @@
-// Package window chooses a pipeline's next query to SCOM, and moves the cursor according to the
+// Package window chooses the next query to SCOM, and moves the cursor according to the
 // responses. The cursor is the time up to which all changes have been read. The package has no
-// clock, lock or I/O. Packages pipeline and poller/share use it. Read window.go first.
+// clock, lock or I/O. Package mirror uses it. Read window.go first.
 //
 // The caller sends the query that Next returns (plan.go), and reports the result to OnResponse
 // (response.go) or OnFailure. A query that fails is made smaller (limit.go, span.go). If no alert
 // changed for a long time before this node became leader, that time is read in one query, called a
-// leap (leap.go).
+// leap (leap.go). One window can take over the work of another (merge.go).
 package window
 
 import (
@@ -63,13 +63,14 @@ type Position struct {
 	Floor   alert.Millis // time of the first start with Config.FromNow; otherwise zero
 }
 
-// Window tracks a pipeline's reading position during one term of leadership. It is not safe for
-// concurrent use.
+// Window tracks a reading position during one term of leadership. It is not safe for concurrent use,
+// but a copy is independent of it.
 type Window struct {
 	cfg Config
 
 	started      bool         // see Position.Started
 	floor        alert.Millis // see Position.Floor
+	served       alert.Millis // latest cursor or floor of the windows that this one serves
 	firstQueryAt time.Time    // when Next was first called
 	// cursor becomes the committed cursor once all rows that were read are delivered.
 	cursor alert.Millis
@@ -90,12 +91,11 @@ type Window struct {
 	sliceWidth             time.Duration // time that the next slice covers
 	catchingUp             bool          // some slices were read, and more are to come
 	lastFullReadAt         time.Time     // start of the last read of all changes since the cursor
-	minFullReadGap         time.Duration // minimum time between two full reads
 	// lastReadAt is the start of the last read that reached the present, and lastReadFrom is the
 	// lower bound of its query.
 	lastReadAt        time.Time
 	lastReadFrom      alert.Millis
-	fullReadRequested bool // a full read is due in another pipeline that shares our queries
+	fullReadRequested bool // see Serve
 
 	// Until narrowUntil, polls are narrow: they begin no earlier than narrowFrom, so that they do
 	// not return the rows of a large response again. The next ordinary fast poll begins at
@@ -137,13 +137,16 @@ type Progress struct {
 	UpToDate bool         // the responses have reached the present
 	ReadUpTo alert.Millis // SCOM's time up to which changes were read; zero before any read
 	Newest   alert.Millis // time of the newest row, not counting fast polls
+	// NewestPlausible is the time of the newest row that is not in the future.
+	NewestPlausible alert.Millis
 	// FirstLookbackFrom is the time from which a new destination's first read includes all changes.
 	// It is zero if that is unknown, or if there was no first read.
 	FirstLookbackFrom alert.Millis
 	// LastFull is the start of the last read of all changes since the cursor. It is zero if such a
 	// read is needed.
-	LastFull    time.Time
-	HasRowLimit bool // the console can return only a limited number of rows
+	LastFull time.Time
+	// IsMidCatchUp is set if a catch-up has begun, and some of its queries (slices) are still to come.
+	IsMidCatchUp bool
 }
 
 // Progress returns the current progress. It changes only with Next, OnResponse, OnFailure and
@@ -153,8 +156,9 @@ func (w *Window) Progress() Progress {
 		UpToDate:          w.started && !w.catchingUp && w.readUpTo != 0,
 		ReadUpTo:          w.readUpTo,
 		Newest:            w.newestSeen,
+		NewestPlausible:   w.newestPlausible,
 		FirstLookbackFrom: w.firstLookbackFrom,
 		LastFull:          w.lastFullReadAt,
-		HasRowLimit:       w.limit.maxRows != 0,
+		IsMidCatchUp:      w.catchingUp,
 	}
 }

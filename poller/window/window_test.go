@@ -66,7 +66,6 @@ func TestWindowMovesTheCursor(t *testing.T) {
 		{"not when the server's clock stands before it", Response{Date: t0 - 100_000, Newest: t0 + 50_000}, t0},
 		{"without a date to the newest row", Response{Newest: t0 + 50_000}, t0 + 50_000},
 		{"without a date not into the far future", Response{Newest: t0 + 1<<50}, local.Add(maxLeadWithoutDate)},
-		{"not over a row there was no room for", Response{Date: t0 + 100_000, Newest: t0 + 50_000, OldestOverflow: t0 + 20_000}, t0 + 19_999},
 	} {
 		w := started(t0)
 		c.s.LocalTime = local
@@ -265,7 +264,7 @@ func TestAnOutageSkipsNothingAndSetsNoLimit(t *testing.T) {
 	for range 12 { // the slices double from one second
 		w.OnResponse(w.Next(at, server), Response{Date: server, FinishedAt: at, Rows: 500}, at)
 	}
-	if got := w.Progress(); !got.UpToDate || got.HasRowLimit {
+	if got := w.Progress(); !got.UpToDate || w.limit.maxRows != 0 {
 		t.Errorf("got %+v, want to be up to date without a limit", got)
 	}
 }

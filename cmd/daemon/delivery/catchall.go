@@ -8,6 +8,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/poller/ledger"
+	"scomconnector/poller/mirror"
 	"scomconnector/poller/pipeline"
 	"scomconnector/poller/source"
 )
@@ -113,7 +114,7 @@ func (l *TeamLedgers) floor(p pipelineLedger) alert.Millis {
 const maxSCOMClockLag = time.Minute
 
 // withGroupsOfTeams makes a source tell a catch-all which alerts are in its teams' SCOM groups.
-func (c *clientSet) withGroupsOfTeams(inner pipeline.Source, st *state.State, spec *pipelineSpec, encoder *pipelineEncoder) pipeline.Source {
+func (c *clientSet) withGroupsOfTeams(inner mirror.Source, st *state.State, spec *pipelineSpec, encoder *pipelineEncoder) mirror.Source {
 	groups := spec.destination.GroupsOfTeams()
 	if len(groups) == 0 {
 		return inner

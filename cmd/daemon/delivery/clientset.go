@@ -15,7 +15,6 @@ import (
 	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom"
-	"scomconnector/poller/source"
 	"scomconnector/poller/source/computers"
 	"scomconnector/publisher"
 	"scomconnector/publisher/normalise"
@@ -33,8 +32,7 @@ type clientSet struct {
 	consoleFault error       // why the secrets of some consoles are unreadable; nil if all are readable
 	specs        []*pipelineSpec
 
-	computers   *computers.Lists               // SCOM's lists of computers, read through the SCOM client
-	deadServers map[string]*source.DeadServers // readers of the alerts about dead servers, by pipelineSpec.selectionKey
+	computers *computers.Lists // SCOM's lists of computers, read through the SCOM client
 }
 
 // pipelineSpec holds the configuration of one pipeline, and the client for its destination.
@@ -56,7 +54,7 @@ type pipelineSpec struct {
 // running. A new client would also have to log on again, and would forget its pause after a rejected
 // logon.
 func newClientSet(r *Runner, version uint64, cfg *settings.Cluster, previous *clientSet) (*clientSet, error) {
-	clients := &clientSet{version: version, cfg: cfg, deadServers: map[string]*source.DeadServers{}}
+	clients := &clientSet{version: version, cfg: cfg}
 	if err := clients.openScom(r, previous); err != nil {
 		return nil, err
 	}
@@ -67,7 +65,6 @@ func newClientSet(r *Runner, version uint64, cfg *settings.Cluster, previous *cl
 			return nil, err
 		}
 		clients.specs = append(clients.specs, spec)
-		clients.deadServers[spec.selectionKey()] = &source.DeadServers{Lists: clients.computers}
 	}
 	if !slices.ContainsFunc(clients.specs, func(spec *pipelineSpec) bool { return !spec.isUnusable }) &&
 		len(clients.specs) > 0 {
@@ -294,13 +291,13 @@ func EventConfig(node *settings.Node, cfg *settings.Cluster, group string, d set
 	}
 }
 
-// agreeOnManagementGroup returns the name of the management group (the SCOM installation), and
-// commits it to the replicated state if necessary. The name comes from the settings, or from a
+// agreeOnManagementGroup commits the name of the management group (the SCOM installation) to the
+// replicated state, if necessary. The name comes from the settings, or from a
 // single query to SCOM. It never changes by itself, because it is part of the key of every alert at
 // the destinations.
 func (c *clientSet) agreeOnManagementGroup(
 	ctx context.Context, propose func(context.Context, state.Op) (state.Result, error), st *state.State,
-) (string, error) {
+) error {
 	known := st.ManagementGroup()
 	want := c.cfg.ManagementGroup
 	if want != "" {
@@ -308,26 +305,26 @@ func (c *clientSet) agreeOnManagementGroup(
 	} else {
 		if known != "" {
 			bindToManagementGroup(c.scom, c.cfg, known)
-			return known, nil
+			return nil
 		}
 		name, err := c.scom.ManagementGroup(ctx)
 		if err != nil {
-			return "", err
+			return err
 		}
 		want = cmp.Or(name, c.cfg.FallbackManagementGroup())
 	}
 	if want == known {
-		return known, nil
+		return nil
 	}
 
 	res, err := propose(ctx, state.SetManagementGroup{Name: want, Force: c.cfg.ManagementGroup != ""})
 	if err = errors.Join(err, res.Err); err != nil {
-		return "", fmt.Errorf("agree on the management group %q: %w", want, err)
+		return fmt.Errorf("agree on the management group %q: %w", want, err)
 	}
 	if c.cfg.ManagementGroup == "" {
 		bindToManagementGroup(c.scom, c.cfg, want)
 	}
-	return want, nil
+	return nil
 }
 
 // bindToManagementGroup makes the client reject consoles (SCOM servers) of other management groups.

@@ -31,11 +31,10 @@ type recentFiltered struct {
 	lastAdded time.Time
 }
 
-// onFiltered adds an excluded alert to the list, and to the node's local history of alerts. Call it
-// only after pipelineEncoder.prepare has succeeded.
+// onFiltered adds an excluded alert to the list, and to the node's local history of alerts.
 func (f *recentFiltered) onFiltered(a *alert.Alert) {
 	f.add(a)
-	f.recorder.RecordFiltered(a, f.encoder.alertNormaliser.Load())
+	f.recorder.RecordFiltered(a, f.encoder.normaliser())
 }
 
 // add puts the alert at the front of the list. It skips an alert that is already listed, and one

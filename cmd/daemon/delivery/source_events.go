@@ -11,7 +11,7 @@ import (
 	"scomconnector/poller/scom"
 )
 
-// eventSource is a pipeline.Source that reads SCOM's events instead of its alerts.
+// eventSource is a mirror.Source that reads SCOM's events instead of its alerts.
 type eventSource struct{ *scom.Client }
 
 // Poll runs the query on SCOM's events.

@@ -2,15 +2,16 @@ package delivery
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/pipeline"
+	"scomconnector/poller/mirror"
 )
 
-// managementGroupSource is the outermost source of a pipeline. Before the first query, it makes the
+// managementGroupSource is the outermost source of a mirror. Before the first query, it makes the
 // cluster agree on the name of the management group (the SCOM installation). That name is part of
 // every alert's key at the destination, and may have to be queried from SCOM.
 //
@@ -18,17 +19,16 @@ import (
 // any other: the polls back off, and the outage is counted, displayed, and reported to the
 // destination.
 type managementGroupSource struct {
-	pipeline.Source
-	encoder *pipelineEncoder // its method prepare determines the management group's name
-	log     hclog.Logger
-	// onResponse is called after each successful query, unless it is nil. Set it before the first
-	// Poll.
-	onResponse func()
+	mirror.Source
+	agree      func(context.Context) error // commits the name, if necessary
+	hasAgreed  atomic.Bool                 // the replicated state has the name
+	log        hclog.Logger
+	onResponse func() // is called after each successful query
 }
 
 // Poll makes sure that the management group's name is known, and then runs the query.
 func (s *managementGroupSource) Poll(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Response, error) {
-	if err := s.encoder.prepare(ctx); err != nil {
+	if err := s.ensureAgreement(ctx); err != nil {
 		return alert.Response{}, err
 	}
 	began := time.Now()
@@ -36,10 +36,25 @@ func (s *managementGroupSource) Poll(ctx context.Context, q alert.Query, row fun
 	if s.log.IsDebug() {
 		s.logQuery(q, response, err, time.Since(began))
 	}
-	if err == nil && s.onResponse != nil {
+	if err == nil {
 		s.onResponse()
 	}
 	return response, err
+}
+
+// ensureAgreement returns an alert.Fault if the name cannot be determined, so that this counts as a failed poll.
+func (s *managementGroupSource) ensureAgreement(ctx context.Context) error {
+	if s.hasAgreed.Load() {
+		return nil
+	}
+	err := s.agree(ctx)
+	if err == nil {
+		s.hasAgreed.Store(true)
+	}
+	if _, isFault := alert.FaultOf(err); err == nil || isFault || ctx.Err() != nil {
+		return err
+	}
+	return &alert.Fault{Class: alert.FaultTransport, Console: "(any)", AllConsolesFailed: true, Err: err}
 }
 
 // logQuery logs one query at level DEBUG.

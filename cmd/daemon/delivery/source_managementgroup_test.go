@@ -10,13 +10,12 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/pipeline"
-	"scomconnector/publisher/normalise"
+	"scomconnector/poller/mirror"
 )
 
 // flaky is a source whose first query succeeds and whose other queries fail.
 type flaky struct {
-	pipeline.Source
+	mirror.Source
 	asked int
 }
 
@@ -30,8 +29,8 @@ func (f *flaky) Poll(context.Context, alert.Query, func(alert.Row) error) (alert
 func TestEachQuestionToSCOMIsInTheLogAtDebug(t *testing.T) {
 	for level, want := range map[hclog.Level]struct{ answered, failed int }{hclog.Debug: {1, 2}, hclog.Info: {0, 0}} {
 		var log bytes.Buffer
-		g := &managementGroupSource{Source: &flaky{}, encoder: &pipelineEncoder{}, log: hclog.New(&hclog.LoggerOptions{Output: &log, Level: level})}
-		g.encoder.alertNormaliser.Store(&normalise.Normaliser{})
+		g := &managementGroupSource{Source: &flaky{}, onResponse: func() {}, log: hclog.New(&hclog.LoggerOptions{Output: &log, Level: level})}
+		g.hasAgreed.Store(true)
 		for range 3 {
 			_, _ = g.Poll(t.Context(), alert.Query{}, nil) // only the log is checked
 		}

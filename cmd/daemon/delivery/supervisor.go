@@ -29,6 +29,7 @@ type supervisor struct {
 	// workers holds the workers by name. A stopped worker stays until its successor starts.
 	// Otherwise its destination would appear to be removed.
 	workers   map[string]*worker
+	mirrors   map[mirrorKey]*runningMirror
 	published []*worker                        // the workers that the Runner's methods see
 	writer    atomic.Pointer[writeback.Writer] // the newest worker that closes alerts in SCOM; it may be replaced while pipelines run
 
@@ -47,6 +48,7 @@ func newSupervisor(r *Runner, term cluster.Term) *supervisor {
 		term:          term,
 		termStart:     time.Now(),
 		workers:       map[string]*worker{},
+		mirrors:       map[mirrorKey]*runningMirror{},
 		workerChanged: make(chan struct{}, 1),
 	}
 }
@@ -210,6 +212,7 @@ func (s *supervisor) abort() {
 		<-w.done
 	}
 	clear(s.workers)
+	s.updateMirrors(nil)
 	s.publishWorkers(nil)
 	s.goroutines.Wait()
 	s.registeredAt = time.Time{}

@@ -90,6 +90,7 @@ func (s *supervisor) applySettings(ctx context.Context) {
 	if err != nil {
 		s.retireUnplanned(nil)
 		s.removeStopped(nil)
+		s.updateMirrors(nil)
 		s.setBlocker(health.PipelineBlockerOf(err))
 		return
 	}
@@ -102,7 +103,9 @@ func (s *supervisor) applySettings(ctx context.Context) {
 	plans := s.plans(clients)
 	s.adoptClientSet(clients, s.retireUnplanned(plans))
 	s.removeStopped(plans)
-	if err := s.startPlanned(ctx, clients, plans); err != nil {
+	err = s.startPlanned(ctx, clients, plans)
+	s.updateMirrors(clients)
+	if err != nil {
 		s.setBlocker(health.PipelineBlockerOf(err))
 		return
 	}

@@ -10,7 +10,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/lists"
-	"scomconnector/poller/pipeline"
+	"scomconnector/poller/mirror"
 	"scomconnector/poller/source"
 )
 
@@ -81,9 +81,9 @@ func (x *groupIndex) gap(groups []string) error {
 	return nil
 }
 
-// indexedSource is a pipeline.Source that sets Alert.Groups from an index.
+// indexedSource is a mirror.Source that sets Alert.Groups from an index.
 type indexedSource struct {
-	pipeline.Source
+	mirror.Source
 	index *groupIndex
 }
 

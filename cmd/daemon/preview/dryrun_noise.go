@@ -8,7 +8,7 @@ import (
 
 	"scomconnector/cmd/daemon/delivery"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/pipeline"
+	"scomconnector/poller/mirror"
 	"scomconnector/publisher/normalise"
 )
 
@@ -51,7 +51,7 @@ func (r *DryRun) NoiseReport(ctx context.Context, days int, progress func(percen
 			byGroup[group] = append(byGroup[group], i)
 		}
 	}
-	sources := map[string]pipeline.Source{"": source}
+	sources := map[string]mirror.Source{"": source}
 	for _, group := range r.tried.AllGroups() {
 		sources[group] = r.limitToGroups(source, []string{group})
 	}

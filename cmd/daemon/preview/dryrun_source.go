@@ -8,6 +8,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/mirror"
 	"scomconnector/poller/pipeline"
 	"scomconnector/poller/source"
 	"scomconnector/publisher/normalise"
@@ -25,15 +26,15 @@ func (r *DryRun) newSource(encoders ...*normalise.Normaliser) *workflowSource {
 }
 
 // limitToGroups limits a source to the named SCOM groups, in the same way as for a pipeline.
-func (r *DryRun) limitToGroups(s pipeline.Source, names []string) pipeline.Source {
+func (r *DryRun) limitToGroups(s mirror.Source, names []string) mirror.Source {
 	return source.LimitToGroups(s, names, &source.DeadServers{Lists: r.computers, ListTimeout: dryRunListTimeout})
 }
 
-// workflowSource is a pipeline.Source for dry runs. It adds the workflow (the SCOM rule or monitor
+// workflowSource is a mirror.Source for dry runs. It adds the workflow (the SCOM rule or monitor
 // that raised the alert) to each alert for which the encoders need it. It is not safe for concurrent
 // use.
 type workflowSource struct {
-	pipeline.Source
+	mirror.Source
 	workflows    pipeline.Workflows
 	encoders     []*normalise.Normaliser
 	missingCount int   // alerts that need a Workflow, and have none after the lookup

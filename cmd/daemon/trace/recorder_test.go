@@ -21,6 +21,7 @@ import (
 	"scomconnector/cmd/daemon/trace/history"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/mirror"
 	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom"
 )
@@ -50,7 +51,7 @@ func (m *member) Request(ctx context.Context, _ string, request []byte) ([]byte,
 
 func (*member) AcquirePipelines() ([]*pipeline.Pipeline, func()) { return nil, func() {} }
 func (*member) SCOMAhead() time.Duration                         { return 0 }
-func (*member) AlertSource() (pipeline.Source, error)            { return nil, errors.New("nothing runs") }
+func (*member) AlertSource() (mirror.Source, error)              { return nil, errors.New("nothing runs") }
 func (*member) SCOMClient() (*scom.Client, error)                { return nil, errors.New("nothing runs") }
 
 func newMember(t *testing.T, id string) *member {

@@ -18,6 +18,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/mirror"
 	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom"
 	"scomconnector/publisher/normalise"
@@ -53,7 +54,7 @@ type Delivery interface {
 	SCOMClient() (*scom.Client, error)
 	// AlertSource returns that connection as the pipelines use it, with the same hosts in the
 	// alerts.
-	AlertSource() (pipeline.Source, error)
+	AlertSource() (mirror.Source, error)
 	// SCOMAhead returns the most that SCOM's clock has been ahead of this node's.
 	SCOMAhead() time.Duration
 }

@@ -183,11 +183,13 @@ func TestAnAnswerThatIsCutMovesNoCursorOfThoseWhoShareIt(t *testing.T) {
 func TestAPipelineGetsNoOldRowsThatAnotherOneAsksFor(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := newSite(t, 2)
-		s.all[1].cfg.Overlap = 20 * time.Minute
 		s.each((*rig).begin)
 		s.flow(time.Minute)
+		s.all[1].end()
 		s.scom.set(0, alert.StateClosed, 0)
 		s.flow(10 * time.Minute)
+		s.end()
+		s.each((*rig).begin)
 		s.finish()
 	})
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/share"
 )
 
 // usage is the load on a fakeSCOM.
@@ -67,16 +66,14 @@ func newSite(t *testing.T, pipelines int) *site {
 	for range pipelines - 1 {
 		s.add()
 	}
-	for _, r := range s.all {
-		r.shared, r.sharing.Members = &s.common, pipelines
-	}
+	s.shared = &s.common
 	return s
 }
 
 // add makes a pipeline that has not begun.
 func (s *site) add() *rig {
 	r := newRig(s.t, func(c *Config) { c.Name = fmt.Sprint("other", len(s.all)) })
-	r.scom, r.shared = s.scom, &s.common
+	r.scom, r.shared, r.mirrors = s.scom, &s.common, s.mirrors
 	s.all = append(s.all, r)
 	return r
 }
@@ -84,7 +81,7 @@ func (s *site) add() *rig {
 // apart gives each pipeline a selection of its own.
 func (s *site) apart() {
 	for _, r := range s.all {
-		r.sharing = share.Config{Selection: r.cfg.Name}
+		r.selects = r.cfg.Name
 	}
 }
 

@@ -1,0 +1,260 @@
+package mirror
+
+import (
+	"iter"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+// DefaultStoreBytes limits a Store to about 50,000 alerts.
+const DefaultStoreBytes = 40 << 20
+
+// missingRowAge is how long the Store keeps an alert that passes do not list, and that no poll has
+// closed. The account may only have lost sight of it for a while.
+const missingRowAge = 10 * time.Minute
+
+// Store is a cache of the open alerts, with a size limit. It is safe for concurrent use.
+//
+// Queries overlap, a web console may lag, and SCOM's clock may go back. So of two rows of an alert, it
+// keeps the one whose query began later, and not the one with the later LastModified.
+type Store struct {
+	maxBytes int
+
+	mu     sync.Mutex
+	slots  []slot // a row keeps its index, so that a sweep can walk through them while they change
+	index  map[alert.ID]int32
+	free   []int32 // indexes of the empty slots
+	bytes  int
+	victim int // the slots before this index were searched for a row that is not Critical
+
+	lastQuery queryNumber
+	running   []queryNumber // oldest first
+	// closed has the queries that have closed alerts, for as long as an earlier query is running.
+	closed map[alert.ID]queryNumber
+
+	listedBy queryNumber            // first query of the last complete pass; zero if the Store may have gaps
+	missing  map[alert.ID]time.Time // since when passes have not listed these stored alerts
+	// The last query that began before some gap arose: of unknown rows, of a row that did not fit, and
+	// of a Critical row that did not fit. Only a pass that begins later fills the gap.
+	gap, overflow, criticalOverflow queryNumber
+}
+
+// queryNumber counts the queries in the order of their start.
+type queryNumber uint64
+
+type slot struct {
+	row   *Row // nil if the slot is empty
+	query queryNumber
+}
+
+// Coverage says which open alerts a Store is sure to have. An incomplete Store never means that no
+// other alert is open.
+type Coverage uint8
+
+// The coverages, from the least to the most.
+const (
+	CoversSome     Coverage = iota
+	CoversCritical          // other alerts have not fitted
+	CoversAll
+)
+
+func newStore(maxBytes int) *Store {
+	return &Store{maxBytes: maxBytes, index: map[alert.ID]int32{}, closed: map[alert.ID]queryNumber{}}
+}
+
+// OpenAlerts returns the alerts in the Store. Each is valid until the next, and its InMaintenance may
+// date from the last pass. The coverage is CoversSome unless polls are up to date.
+func (m *Mirror) OpenAlerts() (iter.Seq[*alert.Alert], Coverage) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	coverage := CoversSome
+	if m.isCurrent() {
+		coverage = m.store.coverage()
+	}
+	return func(yield func(*alert.Alert) bool) {
+		var a alert.Alert
+		for rows, next := m.store.chunk(0); len(rows) > 0; rows, next = m.store.chunk(next) {
+			for _, r := range rows {
+				if !yield(r.Unpack(&a).Alert) {
+					return
+				}
+			}
+		}
+	}, coverage
+}
+
+// DistrustStore makes sweeps read SCOM, until a pass has renewed the Store.
+func (m *Mirror) DistrustStore() { m.store.noteGap() }
+
+func (s *Store) coverage() Coverage {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.maxBytes == 0, s.listedBy <= max(s.gap, s.criticalOverflow), len(s.missing) > 0:
+		return CoversSome
+	case s.listedBy <= s.overflow:
+		return CoversCritical
+	}
+	return CoversAll
+}
+
+// chunk returns the next rows from this index on, and the index after them.
+func (s *Store) chunk(from int) (rows []*Row, next int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	rows = make([]*Row, 0, maxChunkRows)
+	for next = from; next < len(s.slots) && len(rows) < maxChunkRows; next++ {
+		if r := s.slots[next].row; r != nil {
+			rows = append(rows, r)
+		}
+	}
+	return rows, next
+}
+
+// beginQuery returns the number for a query's rows. The caller must call endQuery.
+func (s *Store) beginQuery() queryNumber {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lastQuery++
+	s.running = append(s.running, s.lastQuery)
+	return s.lastQuery
+}
+
+func (s *Store) endQuery(query queryNumber) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	wasOldest := s.running[0] == query
+	s.running = slices.DeleteFunc(s.running, func(other queryNumber) bool { return other == query })
+	if wasOldest {
+		maps.DeleteFunc(s.closed, func(_ alert.ID, closer queryNumber) bool { return !s.isOvertaking(closer) })
+	}
+}
+
+// isOvertaking reports whether an earlier query is still running.
+func (s *Store) isOvertaking(query queryNumber) bool {
+	return len(s.running) > 0 && s.running[0] < query
+}
+
+// put stores the open alerts among a query's rows, and removes the closed ones.
+func (s *Store) put(rows []*Row, query queryNumber) {
+	if s.maxBytes == 0 {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range rows {
+		i, isStored := s.index[r.id]
+		isOutdated := s.closed[r.id] > query || isStored && s.slots[i].query > query
+		if r.undecodable != nil || isOutdated {
+			continue
+		}
+
+		delete(s.missing, r.id)
+		switch {
+		case r.state == alert.StateClosed:
+			if isStored {
+				s.remove(i)
+			}
+			if s.isOvertaking(query) {
+				s.closed[r.id] = query
+			}
+		case isStored && s.slots[i].row.checksum == r.checksum:
+			s.slots[i].query = query
+		default:
+			s.set(slot{row: r, query: query})
+		}
+	}
+}
+
+// set stores a row in place of its alert's last one. If it does not fit, only a Critical row stays,
+// and displaces others.
+func (s *Store) set(next slot) {
+	r := next.row
+	i, isStored := s.index[r.id]
+	switch {
+	case isStored:
+		s.bytes -= s.slots[i].row.size()
+	case len(s.free) > 0:
+		i = s.free[len(s.free)-1]
+		s.free = s.free[:len(s.free)-1]
+	default:
+		i = int32(len(s.slots))
+		s.slots = append(s.slots, slot{})
+	}
+	s.index[r.id] = i
+	s.slots[i] = next
+	s.bytes += r.size()
+	if r.severity != alert.Error {
+		s.victim = min(s.victim, int(i))
+	}
+
+	for s.bytes > s.maxBytes {
+		s.overflow = s.lastQuery
+		switch {
+		case r.severity != alert.Error:
+			s.remove(i)
+		case !s.displaceOne():
+			s.criticalOverflow = s.lastQuery
+			s.remove(i)
+		}
+	}
+}
+
+// displaceOne removes a row that is not Critical, and reports whether there was one.
+func (s *Store) displaceOne() bool {
+	for ; s.victim < len(s.slots); s.victim++ {
+		if r := s.slots[s.victim].row; r != nil && r.severity != alert.Error {
+			s.remove(int32(s.victim))
+			return true
+		}
+	}
+	return false
+}
+
+func (s *Store) remove(i int32) {
+	r := s.slots[i].row
+	s.bytes -= r.size()
+	delete(s.index, r.id)
+	delete(s.missing, r.id)
+	s.slots[i] = slot{}
+	s.free = append(s.free, i)
+}
+
+// noteGap notes that rows may be missing or wrong until the next pass.
+func (s *Store) noteGap() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.gap = s.lastQuery
+}
+
+// finishPass notes that the queries from first on have listed all open alerts.
+func (s *Store) finishPass(first queryNumber) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.listedBy = first
+	missedBefore := s.missing
+	s.missing = map[alert.ID]time.Time{}
+	for i, stored := range s.slots {
+		if stored.row == nil || stored.query >= first {
+			continue
+		}
+		switch since, wasMissing := missedBefore[stored.row.id]; {
+		case !wasMissing:
+			s.missing[stored.row.id] = time.Now()
+		case time.Since(since) < missingRowAge:
+			s.missing[stored.row.id] = since
+		default:
+			s.remove(int32(i))
+		}
+	}
+}
+
+func (s *Store) hasMissingRows() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.missing) > 0
+}
