@@ -14,6 +14,7 @@ type Query struct {
 	// alerts that changed since From.
 	Open          bool
 	OpenOrChanged bool
+	Closed        bool // selects the closed alerts within From and To; not combined with Open
 	IDs           []ID // exactly these alerts, at most MaxQueryIDs; not combined with From, To or Open
 	// Group limits the response to alerts of the objects in one SCOM group, given by its ID or
 	// name.

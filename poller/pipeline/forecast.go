@@ -19,6 +19,7 @@ type Forecast struct {
 	// summaries counts the predicted alerts, so a storm among them is held back.
 	summaries *summary.Tracker
 	known     decide.Known // Predict reuses it, because a preview calls that for each alert and destination
+	form      alert.Alert  // a buffer for DependsOnMaintenance, for the same reason
 }
 
 // NewForecast returns the Forecast for a pipeline that continues progress, which it only reads. mutes
@@ -86,6 +87,20 @@ func (f *Forecast) Predict(a *alert.Alert, inGroups bool) Prediction {
 		Muted:      decision.Outcome == alert.OutcomeMuted,
 		FailsAgain: decision.Reminder.IsSent(),
 	}
+}
+
+// DependsOnMaintenance reports whether maintenance mode decides if the open alert would be sent now.
+// Unlike Predict, it does not count the alert towards a storm.
+func (f *Forecast) DependsOnMaintenance(a *alert.Alert, inGroups bool) bool {
+	known := decide.Known{Entry: f.entry(a.ID), MayBeOutsideGroups: !inGroups}
+	f.mutes.addInputs(a, &known)
+	wouldSend := func(inMaintenance bool) bool {
+		f.form = *a
+		f.form.InMaintenance = inMaintenance
+		decision, _ := f.policy.Decide(&f.form, known, &f.times)
+		return decision.Action == decide.Send
+	}
+	return wouldSend(true) != wouldSend(false)
 }
 
 // MustBePredictedLast reports whether the alert must follow all others, as it does in a pipeline.

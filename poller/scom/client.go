@@ -168,6 +168,7 @@ func (c *Client) Poll(ctx context.Context, q alert.Query, row func(alert.Row) er
 	if err := ctx.Err(); err != nil {
 		return alert.Response{}, err
 	}
+	q.Slow = q.Slow && !c.cfg.OneOff // no polls run beside a command's query, so it needs no second logon
 	if q.Watchers {
 		return c.pollWatchers(ctx, q, row)
 	}

@@ -200,6 +200,8 @@ func TestPollSelectsByTimeStateAndID(t *testing.T) {
 				{"open", alert.Query{Open: true}, []string{old, fresh}},
 				{"open before", alert.Query{Open: true, To: mid}, []string{old}},
 				{"open or since", alert.Query{Open: true, OpenOrChanged: true, From: mid}, []string{old, fresh}},
+				{"closed", alert.Query{Closed: true, Slow: true}, []string{closed}},
+				{"closed since", alert.Query{Closed: true, From: mid}, nil},
 				{"ids", alert.Query{IDs: []alert.ID{id, {1}}}, []string{closed}},
 			} {
 				rows, _, err := w.poll(c.q)

@@ -10,14 +10,14 @@ import (
 	"scomconnector/poller/scom/rest"
 )
 
-// A listing is a query for all open alerts, or for a part of them. It runs beside the polls, and
-// may be slow or too large for a console whose polls work. So it is an optional read
+// A listing is a query for the open or the closed alerts, or for a part of them. It runs beside the
+// polls, and may be slow or too large for a console whose polls work. So it is an optional read
 // (optionalread.go). It is not hedged, which would double its load on SCOM's database.
 
 // listingFailureMaxAge is how long listings avoid a console at which a listing has failed.
 const listingFailureMaxAge = 10 * time.Minute
 
-func isListing(q alert.Query) bool { return q.Slow && q.Open }
+func isListing(q alert.Query) bool { return q.Slow && (q.Open || q.Closed) }
 
 // pollListing runs a listing on behalf of Poll. inUse is the console that serves the polls.
 func (c *Client) pollListing(

@@ -105,7 +105,7 @@ func (c *console) recordTimes(t *responseTimes, q alert.Query, date alert.Millis
 		seen.futureSeenAt = time.Now()
 	}
 	switch {
-	case len(q.IDs) > 0:
+	case len(q.IDs) > 0, q.Closed:
 	case !q.Open || q.OpenOrChanged:
 		date = cmp.Or(date, alert.MillisOf(time.Now()))
 		// Cap the time near the console's clock. If that clock was set back, newestPolled would

@@ -24,7 +24,7 @@ func (r *Runner) AlertSource() (mirror.Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	return source.Hosts{Source: session.SCOM, Lists: session.Computers, ListTimeout: traceListTimeout}, nil
+	return source.Hosts{Source: session.Alerts, Lists: session.Computers, ListTimeout: traceListTimeout}, nil
 }
 
 // ComputerNames returns the names in SCOM's list of computers, or none if it cannot be read.
@@ -39,12 +39,12 @@ func (r *Runner) ComputerNames(ctx context.Context) []string {
 // Session is the leader's connection to SCOM, with all else that a preview reads from the leader.
 type Session struct {
 	SCOM       *scom.Client
+	Alerts     mirror.Cached // reads SCOM; its Mirror is that of all alerts, or nil if none are polled
 	Computers  *computers.Lists
 	OpenedWith *settings.Cluster // the settings for which the SCOM client was opened
 	Node       *settings.Node
 	Settings   *settings.Current
 	State      *state.State
-	Mirror     *mirror.Mirror // of all alerts; nil if none are polled
 }
 
 // Session returns the leader's session. It fails unless this node leads and may query SCOM.
@@ -55,11 +55,11 @@ func (r *Runner) Session() (Session, error) {
 	}
 	return Session{
 		SCOM:       clients.scom,
+		Alerts:     mirror.Cached{Source: clients.scom, Mirror: r.allAlerts.Load()},
 		Computers:  clients.computers,
 		OpenedWith: clients.cfg,
 		Node:       r.Node,
 		Settings:   r.Settings,
 		State:      r.state,
-		Mirror:     r.allAlerts.Load(),
 	}, nil
 }

@@ -15,6 +15,7 @@ import (
 	"scomconnector/cmd/daemon/mute"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/mirror"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/scom/sdk"
 	"scomconnector/poller/source/computers"
@@ -27,6 +28,7 @@ import (
 type DryRun struct {
 	node                   *settings.Node
 	scom                   *scom.Client
+	alerts                 mirror.Cached // reads scom; has no Mirror outside a node
 	computers              *computers.Lists
 	sdk                    *sdk.Local        // connects to SCOM's SDK; nil if the dry run uses the leader's SCOM client
 	inUse                  *settings.Cluster // the settings in use
@@ -65,6 +67,7 @@ func OpenDryRun(ctx context.Context, node *settings.Node, inUse, tried *settings
 	if err != nil {
 		return nil, err
 	}
+	run.alerts.Source = run.scom
 	run.computers = computers.New(run.scom, hclog.NewNullLogger())
 
 	// Try each console (SCOM server) at most once. After a failure the client moves on to the next

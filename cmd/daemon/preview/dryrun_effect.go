@@ -37,6 +37,9 @@ type effectCounter struct {
 
 	groupsInUse  []string
 	shortensHold bool // the tried settings shorten HoldSeconds, the time for which a new alert waits before it is sent
+
+	usesMaintenance bool // the tried Filter tests maintenance mode
+	usedMaintenance bool // so does the Filter in use; equal to usesMaintenance for a new destination
 }
 
 // isReceiverUnserved reports whether the settings in use send nothing to the destination's receiver.
@@ -115,16 +118,18 @@ func (r *DryRun) newEffectCounter(d settings.Destination) (e *effectCounter, war
 	e.countsOnlyKept = !isAffected
 	e.Pager = d.LifeCycle().IsPager()
 	e.lacksAllAlerts = isReceiverUnserved(d, from)
+	cfgInUse := cfg
 	if from.LastSettings != nil {
-		e.missedStateChanges = delivery.PipelineConfig(from.LastSettings, from.Destination, 0).Changes == decide.ChangesOpenClose &&
-			cfg.Changes != decide.ChangesOpenClose
+		cfgInUse = delivery.PipelineConfig(from.LastSettings, from.Destination, 0)
 	}
+	e.missedStateChanges = cfgInUse.Changes == decide.ChangesOpenClose && cfg.Changes != decide.ChangesOpenClose
+	e.usesMaintenance = cfg.UsesMaintenance
+	e.usedMaintenance = cfgInUse.UsesMaintenance
 	// If the SCOM groups of the settings in use cannot be read, assume that those settings send
 	// nothing. The tried settings may repair the groups, so every alert that they would send counts as
 	// an effect of the change.
 	if t.current != nil && !e.lacksAllAlerts && r.groups.fault(e.groupsInUse) == nil {
 		t.current.UseTeamLedgers(delivery.NewTeamLedgers(r.state, from.LastSettings, from.Destination, settings.Origins{}))
-		cfgInUse := delivery.PipelineConfig(from.LastSettings, from.Destination, 0)
 		mutesInUse := r.mutesInUse.ForDestination(from.Destination.Name, r.triedVersion-1)
 		encoderInUse := r.withHandovers(t.current, r.historyInUse, from.Destination)
 		e.forecastInUse = delivery.NewForecast(r.state, from.Pipeline, cfgInUse, encoderInUse, mutesInUse)

@@ -38,7 +38,7 @@ func (r *DryRun) readGroups(ctx context.Context, q alert.Query, groups []string)
 	index := groupIndex{byAlert: map[alert.ID]alert.GroupSet{}, faults: map[string]error{}, watcherFaults: map[string]string{}}
 	q.InGroups = true
 	for _, group := range lists.Unique(groups) {
-		response, err := r.limitToGroups(r.scom, []string{group}).Poll(ctx, q, func(row alert.Row) error {
+		response, err := r.limitToGroups(r.alerts, []string{group}).Poll(ctx, q, func(row alert.Row) error {
 			index.byAlert[row.ID] = index.byAlert[row.ID].With(group)
 			return nil
 		})

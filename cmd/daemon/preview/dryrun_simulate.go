@@ -46,6 +46,7 @@ func Simulate(ctx context.Context, leader Leader, text []byte, query v1.Simulate
 	run := DryRun{
 		node:         session.Node,
 		scom:         session.SCOM,
+		alerts:       session.Alerts,
 		computers:    session.Computers,
 		inUse:        inUse,
 		tried:        cfg,
@@ -114,6 +115,10 @@ func (r *DryRun) Simulate(ctx context.Context, query v1.SimulateQuery) (v1.Simul
 		if effects[i] != nil {
 			source.encoders = append(source.encoders, effects[i].trial.Encoders()...)
 		}
+	}
+
+	if err := r.refreshMaintenance(ctx, effects); err != nil {
+		return simulation, fmt.Errorf("SCOM does not respond: %w", err)
 	}
 
 	seen := map[alert.ID]bool{} // SCOM may return a row twice

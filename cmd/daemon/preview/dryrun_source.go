@@ -21,7 +21,7 @@ const dryRunListTimeout = 10 * time.Second
 // newSource assembles the source of a dry run. It resolves the alerts' hosts as a pipeline does. It
 // also looks up each alert's workflow (its rule or monitor), which a pipeline would do itself.
 func (r *DryRun) newSource(encoders ...*normalise.Normaliser) *workflowSource {
-	hosts := source.Hosts{Source: r.scom, Lists: r.computers, ListTimeout: dryRunListTimeout}
+	hosts := source.Hosts{Source: &r.alerts, Lists: r.computers, ListTimeout: dryRunListTimeout}
 	return &workflowSource{Source: indexedSource{Source: hosts, index: &r.groups}, workflows: r.scom, encoders: encoders}
 }
 

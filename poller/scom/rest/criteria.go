@@ -48,6 +48,8 @@ func Criteria(q alert.Query, dateForm string) string {
 	const open = "(ResolutionState <> '255')"
 	changed := strings.Join(bounds, " AND ")
 	switch {
+	case q.Closed:
+		return strings.Join(append([]string{"(ResolutionState = '255')"}, bounds...), " AND ")
 	case !q.Open && changed == "", q.Open && q.OpenOrChanged && changed == "":
 		return "(ResolutionState >= '0')" // matches all alerts
 	case !q.Open:

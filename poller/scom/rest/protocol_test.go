@@ -29,6 +29,7 @@ func TestCriteriaLeavesNoGapBetweenSlices(t *testing.T) {
 		{"open and changed", alert.Query{Open: true, From: at(0)}, "iso", `(ResolutionState <> '255') AND (LastModified >= '2026-01-02T03:04:05Z')`},
 		{"open or changed", alert.Query{Open: true, OpenOrChanged: true, From: at(999), To: at(999)}, "iso",
 			`((ResolutionState <> '255') OR ((LastModified >= '2026-01-02T03:04:05Z') AND (LastModified < '2026-01-02T03:04:06Z')))`},
+		{"closed", alert.Query{Closed: true, From: at(0)}, "iso", `(ResolutionState = '255') AND (LastModified >= '2026-01-02T03:04:05Z')`},
 		{"open or any", alert.Query{Open: true, OpenOrChanged: true}, "iso", `(ResolutionState >= '0')`},
 		{"from, month first", alert.Query{From: at(733)}, "us", `(LastModified >= '01/02/2026 03:04:05')`},
 	} {
