@@ -266,8 +266,16 @@ func (s *site) mayDiffer(d deed) bool {
 	setBack := slices.ContainsFunc(s.steps, func(st step) bool { return st.by < 0 && st.at.After(d.alert.raised()) })
 	overtaken := d.byJob && d.lastEvent().After(d.at)
 	failedAgain := d.verb == toClose && s.mayHaveFailedSince(d.alert, d.at)
-	return setBack || overtaken || failedAgain ||
+	return setBack || overtaken || failedAgain || s.mayLookLikeEarlierEnd(d) ||
 		d.byTimer || d.byTool || d.verb == toClose && (d.alert.now().Unhealthy || !s.isConfirmed(d)) || s.stateChangedSince(d)
+}
+
+// mayLookLikeEarlierEnd reports whether the deed closes what the failure of a Resolved alert has
+// reopened, at a time when SyncBack may have restarted and not seen it open.
+func (s *site) mayLookLikeEarlierEnd(d deed) bool {
+	mayHaveRestarted := s.excused.has(d.at)
+	d.to.change(func() { mayHaveRestarted = mayHaveRestarted || d.to.excused.has(d.at) })
+	return d.verb == toClose && d.alert.versions[d.version].ResolutionState == resolved && mayHaveRestarted
 }
 
 // isConfirmed reports whether the connector must know that the deed's alert has arrived.
