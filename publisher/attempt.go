@@ -163,9 +163,8 @@ func (a *attempt) offer(ctx context.Context, step routeStep) {
 		if p := pieces[0]; decidedAlone > 1 && len(p) > 1 {
 			pieces = slices.Concat([][]int{p[:1], p[1:]}, pieces[1:])
 		}
-		var out result
-		pieces, out = a.postFirstPieces(ctx, step.endpoint, pieces)
 		piece := pieces[0]
+		out := a.postPiece(ctx, step.endpoint, piece, a.dest.cfg.ResponseTimeout)
 		switch {
 		case out.class == classAccepted:
 			pieces = pieces[1:]
@@ -182,6 +181,11 @@ func (a *attempt) offer(ctx context.Context, step routeStep) {
 			pieces = slices.Concat(a.halve(piece), pieces[1:])
 		case out.class == classDown || ctx.Err() != nil:
 			a.fail(ctx, step.endpoint, out)
+			return
+		case out.overlapsFailure:
+			// Only the first failure is examined, or a failing receiver would get the requests of many
+			// searches. The caller posts this event again.
+			a.rateLimit = &endpointFailure{endpoint: step.endpoint, result: pacedResult(0)}
 			return
 		case a.mayRetryOnce(step.endpoint, out, hasRetried):
 			hasRetried = true // a single 503 is no outage
@@ -209,13 +213,15 @@ func (a *attempt) isStrictWithoutTestEvent() bool {
 }
 
 // accept records that ep has accepted a piece.
-func (a *attempt) accept(ep *endpoint, piece []int) {
+func (a *attempt) accept(ep *endpoint, piece []int, out result) {
 	for _, i := range piece {
 		a.results[i] = alert.EventAccepted
 	}
 	if a.provesEndpoint(ep, a.batch, piece) {
-		ep.acceptedRequests.Add(1)
 		a.destinationWorks = true
+		if !out.overlapsFailure {
+			ep.acceptedRequests.Add(1)
+		}
 	}
 	if a.lastAcceptor != ep {
 		a.lastAcceptor = ep

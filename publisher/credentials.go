@@ -53,6 +53,8 @@ func (d *Destination) Probe(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, halfOpenTimeout)
 	defer cancel()
+	d.turn.take()
+	defer d.turn.release()
 	out, _ := d.endpoints[0].test(ctx, d.cfg, &d.format)
 	return out.class == classAccepted
 }

@@ -47,7 +47,10 @@ func (ep *endpoint) beginLogon(
 		}
 	}
 	var pause *lockout.PausedError
-	if l.end, pause = l.Begin(ctx); pause != nil {
+	ep.turn.release() // Begin may wait for the result of an overlapping request
+	l.end, pause = l.Begin(ctx)
+	ep.turn.take()
+	if pause != nil {
 		return nil, l, ep.explainPause(pause)
 	}
 	return header, l, result{}

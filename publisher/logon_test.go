@@ -157,13 +157,11 @@ func TestAMomentOfRejectionsPausesNoKey(t *testing.T) {
 		}, "vendor"))
 		check(t, d.Publish(t.Context(), events(1), noOptions), 1, 0, 0)
 		rejects.Store(true)
-		check(t, d.Publish(t.Context(), events(32), noOptions), 0, 0, 32)
-		rejects.Store(false)
-		began := time.Now()
-		check(t, d.Publish(t.Context(), events(33), noOptions), 33, 0, 0)
-		if took := time.Since(began); took > 30*time.Millisecond {
-			t.Errorf("the events took %v, so the requests do not overlap", took)
+		for _, delivery := range publishTogether(t, d, publisher.MaxInFlight) {
+			check(t, delivery, 0, 0, 1)
 		}
+		rejects.Store(false)
+		check(t, d.Publish(t.Context(), events(1), noOptions), 1, 0, 0)
 	})
 }
 

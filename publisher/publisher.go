@@ -78,9 +78,8 @@ func (c *Config) setDefaults() {
 	}
 }
 
-// Destination delivers events to one destination. Calls of Publish must not overlap, but the other
-// methods are safe for concurrent use unless they state otherwise. Close it when it is no longer
-// needed.
+// Destination delivers events to one destination. It is safe for concurrent use, but calls of
+// Publish may overlap only with OneEventPerRequest. Close it when it is no longer needed.
 type Destination struct {
 	cfg               Config
 	log               hclog.Logger
@@ -89,8 +88,9 @@ type Destination struct {
 	endpoints         []*endpoint
 	conns             *connSet // every open connection
 	pace              *retry.RateLimiter
-	pauseEndRequested atomic.Bool  // EndPause was called since the last request
-	inFlightLimit     atomic.Int32 // see InFlightLimit
+	pauseEndRequested atomic.Bool // EndPause was called since the last request
+	turn              turn
+	window            requestWindow
 
 	mu        sync.Mutex    // guards inUse and recovered
 	inUse     int           // index of the endpoint that last accepted a request
@@ -118,6 +118,7 @@ func New(cfg Config, log hclog.Logger, m *Metrics) (*Destination, error) {
 		log:       log.Named("publisher").With("destination", cfg.Name),
 		metrics:   m,
 		format:    format,
+		turn:      make(turn, 1),
 		recovered: make(chan struct{}),
 	}
 	d.conns = newConnSet(cfg.Dial, cfg.ConnectTimeout)
@@ -129,6 +130,7 @@ func New(cfg Config, log hclog.Logger, m *Metrics) (*Destination, error) {
 			return nil, fmt.Errorf("destination %s: %w", cfg.Name, err)
 		}
 		ep.name = claimUniqueName(usedNames, ep.name)
+		ep.turn = d.turn
 		d.endpoints = append(d.endpoints, ep)
 	}
 
@@ -178,14 +180,15 @@ func (d *Destination) MaxEvents() int { return d.format.MaxEvents }
 // Publish tries once to deliver the batch: to the most preferred endpoint that works and, if that
 // fails, to the others in turn. An event that an endpoint rejects while it accepts others gets the
 // result alert.EventRejected. An event that is still alert.EventPending may have arrived if a
-// response was lost. The events of one incident keep their order, but others may be posted
-// at the same time (see overlap.go).
+// response was lost. The events keep their order.
 //
 // Publish never parks an event, and waits only through o.Wait. It returns when ctx ends, and each
 // of its requests has a timeout. It keeps no reference to the batch. Unless the Kind is a Composer,
 // it modifies the events whose response was lost: it sets MayNotBeOpen on closes, and clears
 // NewToDestination.
 func (d *Destination) Publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery {
+	d.turn.take()
+	defer d.turn.release()
 	a := newAttempt(d, batch, o)
 	a.run(ctx)
 	return a.delivery(ctx)

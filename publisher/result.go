@@ -75,6 +75,9 @@ type result struct {
 	partial  bool // an earlier request for the same event was accepted
 	paused   bool // the connector has paused the endpoint or its account for retryAfter
 	paced    bool // the request was not sent, because of MaxRequestsPerMinute
+	// overlapsFailure is set if another request has failed while this one was in flight. The order of
+	// their responses is arbitrary, so this one proves nothing about the endpoint.
+	overlapsFailure bool
 
 	responseText string // the response, redacted and clipped to maxQuoteBytes
 	receipt      []byte // the body of a response that a Session has accepted; not redacted

@@ -12,16 +12,12 @@ import (
 // postPiece sends one piece, and records the results of its events as far as the response decides
 // them.
 func (a *attempt) postPiece(ctx context.Context, ep *endpoint, piece []int, timeout time.Duration) result {
-	return a.recordResult(ep, piece, a.sendPiece(ctx, ep, piece, timeout))
-}
-
-// recordResult records the results of a piece's events, and returns out with its final class.
-func (a *attempt) recordResult(ep *endpoint, piece []int, out result) result {
+	out := a.sendPiece(ctx, ep, piece, timeout)
 	if out.unconfirmed() {
 		a.unconfirmed = append(a.unconfirmed, piece...)
 	}
 	if out.class == classAccepted {
-		a.accept(ep, piece)
+		a.accept(ep, piece, out)
 		a.quoteReceipt(ep, piece, out)
 	} else if len(piece) == 1 && a.decideStrict(ep, piece[0], out) {
 		out.class = classDecided
@@ -63,8 +59,7 @@ func (a *attempt) sendOnce(
 	}
 
 	size := a.dest.format.size(batch, pick)
-	out := ep.post(ctx, &a.dest.format, batch, pick, timeout)
-	ep.lastResult = out
+	out := a.dest.post(ctx, ep, batch, pick, timeout)
 	ep.slowStart.observe(len(pick), out, a.dest.cfg.ResponseTimeout, time.Now())
 	a.dest.metrics.observe(a.dest.cfg.Name, out, size)
 	if a.dest.log.IsDebug() {
@@ -73,6 +68,10 @@ func (a *attempt) sendOnce(
 			"took", out.latency.Round(time.Millisecond).String(), "answer", out.responseOrError())
 	}
 
+	if out.overlapsFailure && !out.paused {
+		return out
+	}
+	ep.lastResult = out
 	ep.trackURLFailure(out, a.dest.format.goesToCloseURL(batch, pick))
 	if out.class == classAccepted && a.provesEndpoint(ep, batch, pick) {
 		ep.blanketRejection = blanketRejection{}
@@ -122,7 +121,7 @@ func (a *attempt) send(ctx context.Context, ep *endpoint, batch []alert.Event, p
 		if !out.rateLimited() {
 			return out
 		}
-		if !a.mayWaitOutRateLimit() || time.Since(began) >= maxRateLimitWait || !a.options.Wait(ctx, ep.outage(out)) {
+		if !a.mayWaitOutRateLimit() || time.Since(began) >= maxRateLimitWait || !a.wait(ctx, ep, out) {
 			a.rateLimit = &endpointFailure{endpoint: ep, result: out}
 			ep.mu.Lock()
 			ep.health.limitedUntil = time.Now().Add(min(out.retryAfter, maxRequestedPause))
@@ -149,16 +148,18 @@ func (a *attempt) awaitPace(ctx context.Context, ep *endpoint) (end func(), ok b
 		if end != nil {
 			return end, true
 		}
-		if !a.waitForPace(ctx, ep, wait) {
+		if !a.wait(ctx, ep, pacedResult(wait)) {
 			a.rateLimit = &endpointFailure{endpoint: ep, result: pacedResult(wait)}
 			return nil, false
 		}
 	}
 }
 
-// waitForPace passes a wait for MaxRequestsPerMinute to options.Wait, and reports whether to continue.
-func (a *attempt) waitForPace(ctx context.Context, ep *endpoint, wait time.Duration) bool {
-	return a.options.Wait != nil && a.options.Wait(ctx, ep.outage(pacedResult(wait)))
+// wait passes the wait for a rate limit to options.Wait, and reports whether to continue.
+func (a *attempt) wait(ctx context.Context, ep *endpoint, limited result) bool {
+	a.dest.turn.release()
+	defer a.dest.turn.take()
+	return a.options.Wait != nil && a.options.Wait(ctx, ep.outage(limited))
 }
 
 // pacedResult returns the result of a request that MaxRequestsPerMinute does not allow yet.

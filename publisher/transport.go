@@ -22,7 +22,7 @@ type Transport struct {
 
 func (ep *endpoint) newTransport(cfg Config, host string) *Transport {
 	proto := new(http.Protocols)
-	proto.SetHTTP1(true) // LAMs use HTTP/1.1, and a few connections serve overlapping requests as well as HTTP/2
+	proto.SetHTTP1(true) // LAMs use HTTP/1.1, and overlapping requests get a connection each
 	t := &http.Transport{
 		DialContext:            ep.conns.dial,
 		TLSClientConfig:        ep.certs.tlsConfig(host),
@@ -31,8 +31,10 @@ func (ep *endpoint) newTransport(cfg Config, host string) *Transport {
 		MaxIdleConnsPerHost:    MaxInFlight,
 		IdleConnTimeout:        idleTimeout,
 		MaxResponseHeaderBytes: 64 << 10,
-		WriteBufferSize:        64 << 10,
 		Protocols:              proto,
+	}
+	if cfg.Kind.RequestFormat().MaxEvents != 1 { // the others have small requests, and many connections
+		t.WriteBufferSize = 64 << 10
 	}
 	netfault.UseProxy(t, ep.proxy)
 	return &Transport{

@@ -118,13 +118,15 @@ func (t TrackedDestination) Publish(ctx context.Context, batch []alert.Event, o 
 }
 
 // Get sends a query to the first endpoint, and passes a 2xx response to read. read can call
-// progress to restart the timeout. Get must not overlap a Publish.
+// progress to restart the timeout.
 func (d *Destination) Get(
 	ctx context.Context,
 	query url.Values,
 	timeout time.Duration,
 	read func(res *http.Response, progress func()) error,
 ) *alert.Outage {
+	d.turn.take()
+	defer d.turn.release()
 	ep := d.endpoints[0]
 	out, _ := ep.get(ctx, query, timeout, read)
 	if out.class == classAccepted {

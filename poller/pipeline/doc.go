@@ -24,8 +24,8 @@
 //
 // If events may have to queue, because of a rate limit or because each needs its own request, a third
 // goroutine sits between the two. The pacer (pacer.go) holds up to 10,000 events, and passes on the
-// most urgent ones (pacer_order.go). Its batch is one request, or the requests that the Sink has in
-// flight at once.
+// most urgent ones (pacer_order.go). Its batch is one request, or as many as may join those in
+// flight (sender_overlap.go).
 //
 // SCOM's REST interface neither sorts nor pages, so a response is an unordered stream. Rows are
 // sent in batches while the response is still being read, and the cursor moves only after its last

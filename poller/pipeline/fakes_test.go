@@ -382,7 +382,7 @@ func (l *fakeLAM) Publish(ctx context.Context, batch []alert.Event, o alert.Publ
 	return d
 }
 
-// session is one term's way to the LAM. Its calls must not overlap.
+// session is one term's way to a LAM whose requests have several events. Its calls must not overlap.
 type session struct {
 	*fakeLAM
 	inside atomic.Bool

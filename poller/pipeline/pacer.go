@@ -20,6 +20,10 @@ const (
 // returns rows in any order, so a fault's close may follow its return.
 const restOfPollTimeout = 3 * time.Second
 
+// recheckInterval is how often the pacer asks again while all requests are taken. The limit can rise
+// without a response, when a request becomes overdue.
+const recheckInterval = 250 * time.Millisecond
+
 // pacer sits between the reader and the sender, if events may have to queue (Pipeline.hasPacer). It
 // collects the reader's work, and fills one batch at the moment when the next request is allowed. So
 // the most urgent events go first (pacer_order.go), and alerts that had to wait are sent together.
@@ -34,7 +38,17 @@ type pacer struct {
 	waiting      []pacerItem   // in the order in which they were read, but see placeOf
 	waitingBytes int           // total size of the waiting events
 	restOfPollAt time.Time     // end of the restOfPollTimeout; zero if the last poll is complete
+
+	postingCount int // the items whose choice is posting
+	// The rate limiter counts a request only when it starts. So while the item that was chosen last is
+	// posting, the next must also wait for its spacing.
+	lastChosen  alert.ID
+	spacedUntil time.Time
 }
+
+// settlement lists the alerts of posting items that the sender is done with. The value is nil, or the
+// event if it must wait again.
+type settlement map[alert.ID]*alert.Event
 
 // pacerItem is one element of the reader's work. Exactly one of its pointers is set.
 type pacerItem struct {
@@ -60,6 +74,8 @@ func (i *pacerItem) id() alert.ID {
 	return alert.ID{}
 }
 
+func (i pacerItem) awaitsRequest() bool { return i.event != nil && i.choice != posting }
+
 // sharesIncident reports whether the item concerns the same incident at the destination as e.
 func (i *pacerItem) sharesIncident(e *alert.Event) bool {
 	if i.event != nil {
@@ -71,7 +87,7 @@ func (i *pacerItem) sharesIncident(e *alert.Event) bool {
 // newPacer returns a pacer that reads from in. The sender reads from the pacer's out queue, which
 // has a single batch.
 func newPacer(p *Pipeline, in *queue, f *inFlight) *pacer {
-	out := &queue{work: make(chan work, 1), free: make(chan *batch, 1)}
+	out := &queue{work: make(chan work, 1), free: make(chan *batch, 1), settled: make(chan settlement)}
 	out.free <- &batch{}
 	return &pacer{pipeline: p, in: in, out: out, inFlight: f}
 }
@@ -83,14 +99,17 @@ func (c *pacer) run(ctx context.Context) {
 	for {
 		var nextRequest <-chan time.Time
 		if b != nil && len(c.waiting) > 0 {
-			paceDelay := c.pipeline.pace.Delay()
+			paceDelay := max(c.pipeline.pace.Delay(), time.Until(c.spacedUntil))
 			wait := max(paceDelay, time.Until(c.restOfPollAt))
 			if wait == 0 || c.waiting[0].event == nil {
-				c.out.work <- c.fillBatch(b, wait == 0) // never blocks: there is only one batch
-				b = nil
-				continue
+				if w := c.fillBatch(b, wait == 0); !b.empty() || w.result != nil {
+					c.out.work <- w // never blocks: there is only one batch
+					b = nil
+					continue
+				}
+				wait = recheckInterval
 			}
-			if paceDelay > 0 {
+			if paceDelay > 0 && slices.ContainsFunc(c.waiting, pacerItem.awaitsRequest) {
 				c.pipeline.live.onRateLimited(rateLimit{label: c.pipeline.cfg.DestinationLabel, paced: true}, wait)
 			}
 			nextRequest = time.After(wait)
@@ -105,6 +124,8 @@ func (c *pacer) run(ctx context.Context) {
 			return
 		case w := <-in:
 			c.collect(w)
+		case settled := <-c.out.settled:
+			c.settle(settled)
 		case b = <-c.out.free:
 		case <-nextRequest:
 		}
@@ -151,12 +172,34 @@ func (c *pacer) collect(w work) {
 	c.waiting = append(c.waiting, pacerItem{result: w.result})
 }
 
+// settle removes the posting items that the sender is done with, or lets them wait again.
+func (c *pacer) settle(settled settlement) {
+	if _, ok := settled[c.lastChosen]; ok {
+		c.spacedUntil = time.Time{}
+	}
+	c.postingCount -= len(settled)
+	for i := range c.waiting {
+		item := &c.waiting[i]
+		if item.choice != posting {
+			continue
+		}
+		if returned, ok := settled[item.event.ID]; returned != nil {
+			item.event = returned
+			item.choice = undecided
+		} else if ok {
+			c.waitingBytes -= len(item.event.Body)
+			*item = pacerItem{}
+		}
+	}
+	c.waiting = slices.DeleteFunc(c.waiting, func(i pacerItem) bool { return i == pacerItem{} })
+}
+
 // add queues an event. If the alert's last waiting event is a minor update (same state and
 // severity), the new event replaces it. Otherwise frequent repeats would fill the queue.
 func (c *pacer) add(e *alert.Event) {
 	c.waitingBytes += len(e.Body)
 	item := c.predecessor(e)
-	if item == nil || item.event == nil || item.event.ID != e.ID || !item.event.Minor {
+	if item == nil || !item.awaitsRequest() || item.event.ID != e.ID || !item.event.Minor {
 		c.waiting = slices.Insert(c.waiting, c.placeOf(e), pacerItem{event: e, rank: c.rankOf(e)})
 		return
 	}
@@ -179,7 +222,7 @@ func (c *pacer) placeOf(e *alert.Event) int {
 		return place
 	}
 	for i := place - 1; i >= 0 && c.waiting[i].id() != e.ID; i-- {
-		if other := c.waiting[i].event; other != nil && other.Key == e.Key && other.LastModified >= e.LastModified {
+		if other := c.waiting[i]; other.awaitsRequest() && other.event.Key == e.Key && other.event.LastModified >= e.LastModified {
 			place = i
 		}
 	}
@@ -246,6 +289,8 @@ func (c *pacer) finishBatch(b *batch) (result *pollResult) {
 		case item.parked != nil && !mustWait && len(b.parked) < maxParkedPerBatch:
 			b.parked = append(b.parked, *item.parked)
 			continue
+		case item.choice == posting:
+			remaining = append(remaining, item)
 		default:
 			item.choice = undecided
 			remaining = append(remaining, item)
@@ -263,10 +308,10 @@ func (c *pacer) finishBatch(b *batch) (result *pollResult) {
 }
 
 // dropWithdrawn removes the waiting events that the reader has withdrawn, because their alerts have
-// ended or are no longer selected.
+// ended or are no longer selected. It leaves those with a failed post to sender.dropIfNeedless.
 func (c *pacer) dropWithdrawn() {
 	c.waiting = slices.DeleteFunc(c.waiting, func(i pacerItem) bool {
-		gone := i.event != nil && c.pipeline.dropIfWithdrawn(i.event, c.inFlight)
+		gone := i.awaitsRequest() && !i.event.WasPosted && c.pipeline.dropIfWithdrawn(i.event, c.inFlight)
 		if gone {
 			c.waitingBytes -= len(i.event.Body)
 		}

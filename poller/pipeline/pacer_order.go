@@ -3,6 +3,7 @@ package pipeline
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"scomconnector/poller/alert"
 )
@@ -60,6 +61,7 @@ const (
 	undecided choice = iota
 	chosen
 	postponed // the batch already has an event that must be delivered first
+	posting   // the event has a request of its own, and stays until the sender has settled it
 )
 
 // rankOf returns the rank of an event that begins to wait.
@@ -127,7 +129,10 @@ func (c *pacer) chooseEvents(b *batch) {
 	c.rankRuleFailures()
 	limit := p.cfg.MaxBatchEvents
 	if p.inFlightLimit != nil {
-		limit = min(limit, p.inFlightLimit())
+		limit = min(limit, p.inFlightLimit()) - c.postingCount
+	}
+	if p.inFlightLimit != nil && p.pace != nil { // further events would only wait in the Sink
+		limit = min(limit, 1)
 	}
 
 	var choices []earlierTurn
@@ -143,6 +148,12 @@ func (c *pacer) chooseEvents(b *batch) {
 		choices = append(choices, earlierTurn{item: item, turn: *item.rank.lastTurn})
 		c.order.choose(item)
 		b.events = append(b.events, *item.event)
+		if p.inFlightLimit != nil {
+			item.choice = posting
+			c.postingCount++
+			c.lastChosen = item.event.ID
+			c.spacedUntil = time.Now().Add(p.pace.Interval() * time.Duration(requestsFor(item.event)))
+		}
 	}
 
 	// Only a chat knows how many events fit into one message, and only once it has seen them.
@@ -169,7 +180,8 @@ func (c *pacer) nextEvent(b *batch) *pacerItem {
 		if item.event == nil { // finishBatch moves that item, and the next batch gets the event
 			return nil
 		}
-		if item.choice != postponed && !c.mustFollowBatch(item.event, b) {
+		hasVersion := slices.ContainsFunc(b.events, func(e alert.Event) bool { return e.ID == item.event.ID })
+		if item.choice == undecided && !hasVersion {
 			return item
 		}
 		c.postponeIncident(c.waiting[urgent].event)
@@ -217,18 +229,6 @@ func (c *pacer) firstOfIncident(index int) *pacerItem {
 		}
 	}
 	return first
-}
-
-// mustFollowBatch reports whether e has to wait until the batch is delivered. Alerts with the same
-// key may share a batch only if its events are posted in order.
-func (c *pacer) mustFollowBatch(e *alert.Event, b *batch) bool {
-	for i := range b.events {
-		overlapsIncident := c.pipeline.inFlightLimit != nil && b.events[i].SharesIncident(e)
-		if b.events[i].ID == e.ID || overlapsIncident {
-			return true
-		}
-	}
-	return false
 }
 
 // postponeIncident leaves the undecided events of e's incident to a later batch.

@@ -40,16 +40,16 @@ type Sink interface {
 	// been accepted since.
 	ForgetFailure()
 	// Probe reports whether the receiver itself responds to a request that leaves no trace. It is false
-	// if there is no such request. It must not overlap a Publish.
+	// if there is no such request.
 	Probe(ctx context.Context) bool
 	// Publish sends the batch once: to the endpoint in use and, if that fails, to the others in
 	// turn. It splits the batch for an endpoint that accepts only smaller requests. It never gives
 	// up on an event: the caller keeps the pending ones and retries them later.
 	//
-	// It may post the events of different incidents at the same time.
+	// Calls overlap only with Deps.InFlightLimit, and never for the same incident.
 	//
-	// Calls must not overlap. Publish blocks for at most one response timeout per endpoint and
-	// split. If ctx ends first, the events stay pending, and Delivery.Err has ctx's error.
+	// Publish blocks for at most one response timeout per endpoint and split. If ctx ends first, the
+	// events stay pending, and Delivery.Err has ctx's error.
 	Publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery
 	// IsRejectionProven reports whether the endpoint that rejected an event has accepted another
 	// one since. That distinguishes a broken event from a broken endpoint.

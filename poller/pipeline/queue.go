@@ -95,6 +95,8 @@ type work struct {
 type queue struct {
 	work chan work
 	free chan *batch
+	// settled leads from the sender back to the pacer, if each event needs a request of its own.
+	settled chan settlement
 }
 
 func newQueue() *queue {

@@ -73,6 +73,9 @@ func (r *rig) begin() {
 	sink := cmp.Or[Sink](r.sink, &session{fakeLAM: r.lam})
 	cfg := withRareReconciles(r.cfg)
 	followed, release := r.mirrors.acquire(r, cfg.MirrorConfig())
+	if r.sink == nil && r.inFlightLimit != nil {
+		sink = r.lam
+	}
 	deps := Deps{
 		Mirror: followed, Sink: sink, Ledger: r.state.ledger(), Encoder: enc, Rand: seeded.Float64(1), IsEcho: r.echo, Alarms: r.alarms, SendRequests: r.orders,
 		Pace: r.pace, Log: hclog.New(&hclog.LoggerOptions{Output: &r.log}), Shared: r.shared,

@@ -25,8 +25,7 @@ const (
 
 // sender posts the reader's batches to the destination, and commits the accepted events to the
 // ledger, the pipeline's part of the replicated state. It always publishes first and commits
-// second, so a crash can repeat events but never lose them. One goroutine owns it, and only that
-// goroutine calls the Sink.
+// second, so a crash can repeat events but never lose them. One goroutine owns it.
 type sender struct {
 	// Set once, by newSender.
 	pipeline *Pipeline
@@ -39,9 +38,10 @@ type sender struct {
 	options  alert.PublishOptions
 
 	// Work that has not reached the ledger yet.
-	uncommitted uncommittedWork
-	retryQueue  *rejections.RetryQueue
-	parking     parkingState
+	posts, retries requestGroup // running requests for events from the pacer, and from the retry queue
+	uncommitted    uncommittedWork
+	retryQueue     *rejections.RetryQueue
+	parking        parkingState
 
 	// Progress that the reader has reported: target is the position to commit, and deadlines say
 	// when the status begins to report a delay. Both take full effect only once no event or row
@@ -76,8 +76,12 @@ func newSender(p *Pipeline, scomClock *mirror.Clock, versions *inFlight, workQue
 		gate:     readGate,
 		counters: p.metrics.rowCounters(p.cfg.Stream),
 	}
+	if p.inFlightLimit != nil {
+		s.posts.responses = make(chan response, p.cfg.MaxBatchEvents)
+		s.retries.responses = make(chan response, p.cfg.MaxBatchEvents)
+	}
 	maxRetried := p.cfg.MaxBatchEvents
-	if p.policy.WithdrawsWaiting() { // post checks only a single event for its withdrawal
+	if p.policy.WithdrawsWaiting() { // retryEvents checks only a single event for its withdrawal
 		maxRetried = 1
 	}
 	s.retryQueue = rejections.New(rejections.Config{
@@ -123,7 +127,17 @@ func newSender(p *Pipeline, scomClock *mirror.Clock, versions *inFlight, workQue
 // runAndFinish calls run, and then does the last work of a pipeline that was stopped by Drain, or
 // whose cursor an operator has moved back (a rewind).
 func (s *sender) runAndFinish(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	err := s.run(ctx)
+	if !errors.Is(err, retry.ErrStopped) && !errors.Is(err, ErrRewound) {
+		cancel() // no result could be committed
+	}
+	s.awaitRequests()
+	if errors.Is(err, retry.ErrStopped) && len(s.uncommitted.sent)+len(s.uncommitted.recordOnly) > 0 {
+		err = cmp.Or(s.commitProgress(ctx), err)
+	}
+
 	if errors.Is(err, retry.ErrStopped) {
 		err = cmp.Or(s.clearOrphanedAlarms(ctx), err)
 	} else if errors.Is(err, ErrRewound) && len(s.uncommitted.sent) > 0 {
@@ -159,6 +173,10 @@ func (s *sender) run(ctx context.Context) error {
 		case <-s.pipeline.draining.Done():
 		case w := <-next:
 			err = s.deliver(ctx, w)
+		case r := <-s.posts.responses:
+			err = s.onPostResponse(ctx, r)
+		case r := <-s.retries.responses:
+			err = s.onRetryResponse(ctx, r)
 		case r := <-s.pipeline.resends:
 			err = s.handleResend(ctx, r)
 		case <-tryNow:
@@ -208,26 +226,44 @@ func (s *sender) isStopped(ctx context.Context) bool {
 	return ctx.Err() != nil || s.pipeline.draining.Err() != nil
 }
 
-// deliver posts the events of one item of work until each is delivered or in the retry queue. It
-// commits after every post.
+// deliver posts the events of one item of work until each is delivered or in the retry queue, or
+// starts their requests if those may overlap.
 func (s *sender) deliver(ctx context.Context, w work) error {
-	var events []alert.Event
-	if w.batch != nil {
-		defer func() { s.queue.free <- w.batch }() // never blocks: the channel fits all batches
-		var err error
-		if events, err = s.prepareBatch(ctx, w.batch); err != nil {
-			return err
-		}
+	b := w.batch
+	if b == nil {
+		return s.finishDelivery(ctx, w, postAttempt{})
 	}
+	defer func() { s.queue.free <- b }() // never blocks: the channel fits all batches
+	if s.pipeline.inFlightLimit != nil {
+		// The limit may have fallen since the pacer chose the events.
+		chosen := slices.Clone(b.events)
+		b.events = b.events[:min(len(chosen), s.freeRequests())]
+		defer s.settle(ctx, chosen, chosen[len(b.events):])
+	}
+
+	events, err := s.prepareBatch(ctx, b)
+	if err != nil {
+		return err
+	}
+	if err := s.awaitIncidents(ctx, events...); err != nil {
+		return err
+	}
+	if s.mayOverlap() {
+		s.startRequests(ctx, &s.posts, s.withoutNeedless(events))
+		events = nil
+	}
+	attempt, err := s.postNext(ctx, events)
+	if err != nil {
+		return err
+	}
+	return s.finishDelivery(ctx, w, attempt)
+}
+
+// finishDelivery commits the result of a post, and posts its remaining events until each is delivered
+// or in the retry queue. It commits after every post.
+func (s *sender) finishDelivery(ctx context.Context, w work, attempt postAttempt) (err error) {
 	for {
-		var attempt postAttempt
-		if len(events) > 0 && !s.retryQueue.Probing() {
-			var err error
-			if attempt, err = s.postNext(ctx, events); err != nil {
-				return err
-			}
-			events = attempt.remaining
-		}
+		events := attempt.remaining
 		// If it is unclear whether the events or the destination are at fault, the events wait in
 		// the retry queue, which posts them one by one as probes.
 		if ambiguous := attempt.outage != nil && attempt.outage.Ambiguous; ambiguous || s.retryQueue.Probing() {
@@ -252,6 +288,9 @@ func (s *sender) deliver(ctx context.Context, w work) error {
 			if err := s.waitWithBacklog(ctx, attempt.outage); err != nil {
 				return err
 			}
+		}
+		if attempt, err = s.postNext(ctx, events); err != nil {
+			return err
 		}
 	}
 }
@@ -283,19 +322,35 @@ type postAttempt struct {
 	outage    *alert.Outage // why those events failed, if the Sink gave a reason
 }
 
-// postNext posts the events, or only the oldest one during an outage. Rejected events go to the
-// retry queue.
+// withoutNeedless drops the withdrawn and the cancelled events. It must directly precede their post.
+func (s *sender) withoutNeedless(events []alert.Event) []alert.Event {
+	if !s.pipeline.policy.WithdrawsWaiting() {
+		return events
+	}
+	return slices.DeleteFunc(events, func(e alert.Event) bool { return s.dropIfNeedless(&e) })
+}
+
+// postNext posts the events, or only the oldest one during an outage, or none while the retry queue
+// probes the destination.
 func (s *sender) postNext(ctx context.Context, events []alert.Event) (postAttempt, error) {
-	if len(events) > 1 && s.pipeline.policy.WithdrawsWaiting() {
-		events = slices.DeleteFunc(events, func(e alert.Event) bool { return s.dropIfNeedless(&e) })
-		if len(events) == 0 {
-			return postAttempt{}, nil
-		}
+	if s.retryQueue.Probing() {
+		return postAttempt{remaining: events}, nil
+	}
+	events = s.withoutNeedless(events)
+	if len(events) == 0 {
+		return postAttempt{}, nil
 	}
 	posted := s.selectNextPost(events)
-	pending, delivery := s.post(ctx, posted)
+	return s.finishPost(ctx, s.newPost(ctx, posted)(), events[len(posted):])
+}
+
+// finishPost processes the response to events that are not in the retry queue, and adds the rejected
+// ones to it. unposted are the other events of their batch.
+func (s *sender) finishPost(ctx context.Context, r response, unposted []alert.Event) (postAttempt, error) {
+	posted, delivery := r.events, r.delivery
+	pending := s.processResponse(r)
 	if len(pending)+len(delivery.Rejections) > 0 {
-		if err := s.commitAttempts(ctx, events); err != nil {
+		if err := s.commitAttempts(ctx, slices.Concat(posted, unposted)); err != nil {
 			return postAttempt{}, err
 		}
 	}
@@ -312,7 +367,7 @@ func (s *sender) postNext(ctx context.Context, events []alert.Event) (postAttemp
 		s.endPageFaultIfAccepted(posted, delivery)
 	}
 	return postAttempt{
-		remaining: append(pending, events[len(posted):]...),
+		remaining: append(pending, unposted...),
 		failed:    len(pending) > 0,
 		outage:    delivery.Err,
 	}, nil
@@ -345,33 +400,36 @@ func (s *sender) addRecordOnly(versions []ledger.Last) {
 	}
 }
 
-// post publishes the events once, and adds the delivered ones to the uncommitted work. It returns
-// the events that are still pending, in order, in a slice that shares no memory with events.
+// post publishes the events once, and processes the response.
 func (s *sender) post(ctx context.Context, events []alert.Event) (pending []alert.Event, delivery alert.Delivery) {
-	s.outage.lastPostAt = time.Now()
-	if len(events) == 1 && s.dropIfNeedless(&events[0]) {
-		s.retryQueue.OnPosted(delivery, 0, s.outage.lastPostAt)
-		return nil, delivery
-	}
-
-	delivery = s.publish(ctx, events)
-	// End an outage before the results are processed, so that this batch counts as delayed by it too.
-	s.endFaultsIfProven(events, delivery)
-	return s.processResults(events, delivery), delivery
+	r := s.newPost(ctx, events)()
+	return s.processResponse(r), r.delivery
 }
 
-// publish passes the events to the Sink.
-func (s *sender) publish(ctx context.Context, events []alert.Event) alert.Delivery {
+// newPost returns the function that passes the events to the Sink. Any goroutine may call it.
+func (s *sender) newPost(ctx context.Context, events []alert.Event) func() response {
+	s.outage.lastPostAt = time.Now()
 	s.pipeline.live.posted.Add(uint64(countChanges(events)))
 	s.options.LastMerge = s.pipeline.ledger.LastMerge()
-	if len(s.uncommitted.ends.versions) == 0 {
-		s.uncommitted.ends.lastMerge = s.options.LastMerge
-	}
-	postCtx, done := s.postContext(ctx)
-	d := s.pipeline.sink.Publish(postCtx, events, s.options)
-	done()
+	options := s.options
 	s.options.FailedURLStatus = 0 // the Sink keeps it from now on
-	return d
+	ctx, done := s.postContext(ctx)
+	return func() response {
+		defer done()
+		delivery := s.pipeline.sink.Publish(ctx, events, options)
+		return response{events: events, delivery: delivery, lastMerge: options.LastMerge}
+	}
+}
+
+// processResponse adds the delivered events to the uncommitted work. It returns the events that are
+// still pending, in order, in a slice that shares no memory with the posted events.
+func (s *sender) processResponse(r response) (pending []alert.Event) {
+	if ends := &s.uncommitted.ends; len(ends.versions) == 0 || r.lastMerge.Before(ends.lastMerge) {
+		ends.lastMerge = r.lastMerge
+	}
+	// End an outage before the results are processed, so that this batch counts as delayed by it too.
+	s.endFaultsIfProven(r.events, r.delivery)
+	return s.processResults(r.events, r.delivery)
 }
 
 // processResults adds the delivered events to the uncommitted work, and returns the pending ones.

@@ -22,12 +22,16 @@ const minStormBatch = 100
 // post. It skips both steps for a batch of minStormBatch or more events, if the policy allows that.
 // commitAttempts then commits the marks if the post fails.
 func (s *sender) prepareEvents(ctx context.Context, events []alert.Event) error {
-	if s.pipeline.policy.MaySkipMarks() && len(events) >= minStormBatch {
+	if s.pipeline.policy.MaySkipMarks() && len(events) >= minStormBatch && s.pipeline.inFlightLimit == nil {
 		return nil
 	}
 	var marks []ledger.Last
 	for i := range events {
-		if mark, needed := s.prepareEvent(&events[i]); needed {
+		e := &events[i]
+		if e.WasPosted {
+			e = new(*e) // the mark of its first post must not change the event's text
+		}
+		if mark, needed := s.prepareEvent(e); needed {
 			marks = append(marks, mark)
 		}
 	}

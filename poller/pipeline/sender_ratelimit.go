@@ -60,7 +60,9 @@ func (s *sender) waitForRateLimit(ctx context.Context, outage *alert.Outage) boo
 	if outage.Paced {
 		limit = rateLimit{label: s.pipeline.cfg.DestinationLabel, paced: true}
 	}
-	s.pipeline.live.onRateLimited(limit, wait)
+	if wait > 0 {
+		s.pipeline.live.onRateLimited(limit, wait)
+	}
 	retry.Sleep(ctx, wait, s.pipeline.draining.Done())
 	return !s.isStopped(ctx)
 }

@@ -190,6 +190,9 @@ func (s *sender) handleResend(ctx context.Context, r *resendRequest) error {
 // versions may still be queued, and would overwrite it at the destination. Because the version
 // stays uncommitted, the reader sends it once more, after the older ones.
 func (s *sender) resendParked(ctx context.Context, r *resendRequest) (ResendResult, error) {
+	if err := s.awaitIncidents(ctx, r.event); err != nil {
+		return ResendResult{}, err
+	}
 	entry := r.entry
 	v := r.event.Version
 	events := []alert.Event{r.event}

@@ -47,19 +47,22 @@ func (s *sender) retryQueueFull() bool { return s.retryQueue.Full(len(s.parking.
 // retryDue posts the events whose retry is due. If the retry queue is still full, it parks events
 // to make space. Last, it parks the undecodable rows that did not fit earlier.
 func (s *sender) retryDue(ctx context.Context) error {
-	if s.retryQueueLen() == 0 {
+	if s.retryQueueLen() == 0 || len(s.retries.events) > 0 {
 		return nil
 	}
 	defer s.reportRetrying()
 	for {
 		due := s.retryQueue.Due(time.Now(), s.outage.isDown())
+		if s.pipeline.inFlightLimit != nil {
+			due = s.overlappingRetries(due)
+		}
 		if len(due) == 0 {
 			break
 		}
 		if s.isStopped(ctx) {
 			return retry.ErrStopped
 		}
-		if down, err := s.retryEvents(ctx, due); down || err != nil {
+		if mustWait, err := s.retryEvents(ctx, due); mustWait || err != nil {
 			return err
 		}
 		// Report after each post. Under a rate limit this loop is slow, and a stale count would
@@ -83,9 +86,21 @@ func (s *sender) retryDue(ctx context.Context) error {
 	return s.parkRows(ctx)
 }
 
-// retryEvents posts events from the retry queue, carries out the queue's decisions about them, and
-// commits. It reports whether the destination is down.
-func (s *sender) retryEvents(ctx context.Context, events []alert.Event) (down bool, err error) {
+// overlappingRetries returns the first of the due events, as far as their requests may start now.
+func (s *sender) overlappingRetries(due []alert.Event) []alert.Event {
+	limit := max(s.freeRequests(), 1)
+	for i := range due {
+		earlier := requestGroup{events: due[:i]}
+		if i == limit || earlier.hasIncident(due[i]) || s.posts.hasIncident(due[i]) {
+			return due[:i]
+		}
+	}
+	return due
+}
+
+// retryEvents posts events from the retry queue. It reports whether further retries must wait, because
+// the destination is down or these requests are still running.
+func (s *sender) retryEvents(ctx context.Context, events []alert.Event) (mustWait bool, err error) {
 	// Which requests a pager needs for an event depends on whether the alert's previous version was
 	// delivered. That may have changed while the event waited.
 	if s.pipeline.policy.IsPager() {
@@ -100,7 +115,27 @@ func (s *sender) retryEvents(ctx context.Context, events []alert.Event) (down bo
 		return false, err
 	}
 
-	pending, delivery := s.post(ctx, events)
+	if len(events) == 1 && s.dropIfNeedless(&events[0]) {
+		s.retryQueue.Remove(events[0].ID)
+		return false, s.commitProgress(ctx)
+	}
+	if !s.mayOverlap() {
+		return s.finishRetry(ctx, s.newPost(ctx, events)())
+	}
+
+	s.startRequests(ctx, &s.retries, events)
+	// New events must neither overtake nor replace those that have only waited for an outage to end.
+	if _, rejected := s.retryQueue.Rejected(0); rejected < s.retryQueue.EventCount() {
+		return s.finishRetry(ctx, s.retries.collect(<-s.retries.responses, true))
+	}
+	return true, nil
+}
+
+// finishRetry carries out the queue's decisions about retried events, and commits. It reports whether
+// the destination is down.
+func (s *sender) finishRetry(ctx context.Context, r response) (down bool, err error) {
+	events, delivery := r.events, r.delivery
+	pending := s.processResponse(r)
 	actions, eventsAtFault := s.retryQueue.Observe(events, pending, delivery, time.Now(), s.outage.isDown())
 	if eventsAtFault {
 		s.pipeline.sink.ForgetFailure()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"sync"
 
 	"scomconnector/poller/alert"
 	"scomconnector/publisher"
@@ -22,9 +23,11 @@ type peak struct {
 // priority matters if a person has closed the alert, because a later rise would only raise its counter.
 // The peaks are not stored, so after a restart, one reminder can open an alert with the lower severity.
 func (session) Track(d *publisher.Destination) publisher.PublishFunc {
+	var mu sync.Mutex // guards peaks
 	peaks := map[alert.ID]peak{}
 	return func(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery {
 		batch = slices.Clone(batch)
+		mu.Lock()
 		for i := range batch {
 			e := &batch[i]
 			var fields map[string]json.RawMessage
@@ -39,6 +42,7 @@ func (session) Track(d *publisher.Destination) publisher.PublishFunc {
 				peaks[e.ID] = peak{severity: e.Facts.Severity, priority: fields["priority"]}
 			}
 		}
+		mu.Unlock()
 		return d.Publish(ctx, batch, o)
 	}
 }

@@ -21,7 +21,7 @@
 //     and as a webhook. An alert ends there once all its aliases are closed (jira_test.go).
 //     They can be slow, rate-limited or down, lose responses, reject some texts, or respond with
 //     200 and a web page. Such a fault lasts for a while, or for the whole history while other
-//     receivers are healthy.
+//     receivers are healthy. A single request can take 20 s (slowrequest_test.go).
 //   - Alerts repeat, change severity and enter maintenance. They are acknowledged, resolved,
 //     closed, reopened and groomed (deleted by SCOM). Maintenance and the members of groups change
 //     without a new LastModified. Some alerts belong to dead servers and named instances, and the

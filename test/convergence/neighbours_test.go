@@ -75,6 +75,7 @@ func (s *site) probe() {
 		a := s.raise(selectedByAll)
 		a.untouched = true
 		s.probes = append(s.probes, probe{a, time.Now(), c.active()})
+		s.drawSlowRequests(a, c.active())
 	}
 }
 

@@ -86,8 +86,10 @@ type receiver struct {
 	mu           sync.Mutex // guards all below
 	fault        fault
 	faultSince   time.Time
-	excused      spans // when its own faults or settings may have delayed it
-	busy         spans // its requests
+	excused      spans     // when its own faults or settings may have delayed it
+	busy         spans     // its requests
+	slowKey      string    // the next request with this key takes slowRequestTime
+	slowUntil    time.Time // no other request becomes slow before
 	firewall     bool
 	inWindow     bool // of maintenance
 	checksCloses bool // the firewall also refuses closes
@@ -133,6 +135,7 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	fault, at := r.fault, time.Now()
 	status, answer := r.answerAtPort(req, body)
 	r.busy.add(fault.latency())
+	latency := max(fault.latency(), r.extraLatency(req.URL, body))
 	r.mu.Unlock()
 
 	w.Header().Set("Content-Type", "application/json")
@@ -144,7 +147,7 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	case fault == rateLimited && status == http.StatusTooManyRequests:
 		w.Header().Set("Retry-After", "2")
 	}
-	<-time.After(fault.latency()) // a node may crash after its events were stored and before it has the answer
+	<-time.After(latency) // a node may crash after its events were stored and before it has the answer
 	if req.Context().Err() != nil {
 		r.change(func() { r.noteAbandoned(at) })
 	}

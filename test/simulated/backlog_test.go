@@ -1,10 +1,12 @@
 package simulated
 
 import (
+	"bytes"
 	"io"
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -35,6 +37,33 @@ func TestTheStatusIsNotOKWhileASlowDestinationIsBehind_Slow(t *testing.T) {
 			w.pass(8 * time.Second)
 		}
 		w.await("it has caught up", 3*time.Minute, func() bool { return w.status("primary").Verdict.Level == v1.OK })
+	})
+}
+
+func TestASlowRequestDelaysNoOtherPage(t *testing.T) {
+	inWorld(t, site{settings: quick + `"Destinations": [{"Name": "pager", "Type": "pagerduty", "Url": "http://pager:80",
+		"RoutingKey": "plain:simulatedRoutingKey0123456789abc"}],`}, func(w *world) {
+		var quickPages atomic.Int32
+		ln, _ := w.net.Listen("pager:80")
+		server := &http.Server{Handler: http.HandlerFunc(func(res http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body)
+			if bytes.Contains(body, []byte("Disk is full")) {
+				<-time.After(20 * time.Second)
+			} else if bytes.Contains(body, []byte("Database is offline")) {
+				quickPages.Add(1)
+			}
+			res.WriteHeader(http.StatusAccepted)
+		})}
+		go server.Serve(ln)
+		defer server.Close()
+		w.pass(time.Minute)
+		for pages := range int32(2) {
+			w.raiseNamed("Disk is full", 1)
+			w.pass(2 * time.Second)
+			w.raiseNamed("Database is offline", 1)
+			w.await("the next alert pages", 2*time.Second, func() bool { return quickPages.Load() == pages+1 })
+			w.pass(30 * time.Second)
+		}
 	})
 }
 

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -18,16 +19,16 @@ type observedSink struct {
 	pipeline.Sink
 	log hclog.Logger
 
-	mu           sync.Mutex // guards the fields below
-	portWatched  bool       // the destination is down, and the post is retried as soon as its TCP port accepts connections
-	postingSince time.Time  // start of the Publish in progress; zero if there is none
+	mu           sync.Mutex  // guards the fields below
+	portWatched  bool        // the destination is down, and the post is retried as soon as its TCP port accepts connections
+	postingSince []time.Time // starts of the calls of Publish in progress, the oldest first
 }
 
 // Publish posts the batch to the destination, and records the state of that post.
 func (s *observedSink) Publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery {
 	began := time.Now()
 	s.mu.Lock()
-	s.postingSince = began
+	s.postingSince = append(s.postingSince, began)
 	s.mu.Unlock()
 	d := s.Sink.Publish(ctx, batch, o)
 	if s.log.IsDebug() {
@@ -35,7 +36,8 @@ func (s *observedSink) Publish(ctx context.Context, batch []alert.Event, o alert
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.postingSince = time.Time{}
+	i := slices.Index(s.postingSince, began)
+	s.postingSince = slices.Delete(s.postingSince, i, i+1)
 	s.portWatched = d.Err != nil && d.Err.Recovered != nil && !d.Err.Ambiguous && d.Err.RetryAfter == 0
 	return d
 }
@@ -55,12 +57,12 @@ func (s *observedSink) isPortWatched() bool {
 	return s.portWatched
 }
 
-// postingFor returns how long the Publish in progress has lasted, or zero if there is none.
+// postingFor returns how long the oldest Publish in progress has lasted, or zero if there is none.
 func (s *observedSink) postingFor() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.postingSince.IsZero() {
+	if len(s.postingSince) == 0 {
 		return 0
 	}
-	return time.Since(s.postingSince)
+	return time.Since(s.postingSince[0])
 }

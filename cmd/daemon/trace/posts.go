@@ -2,6 +2,7 @@ package trace
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -19,11 +20,17 @@ const maxPosts = 2000
 // before the process started. The zero value is ready to use.
 type postTracker struct {
 	mu sync.Mutex // guards the fields below
-	// lastBatch holds each pipeline's latest batch. Accepted events stay until the next batch, by
-	// which time the record has them.
-	lastBatch    map[string][]alert.Version
+	// batches are being posted, or were their pipeline's last. Accepted events stay until the next
+	// batch, by which time the record has them.
+	batches      []*postedBatch
 	unconfirmed  map[postKey]alert.Version // each alert's newest post with an unknown result
 	overflowedAt time.Time                 // when unconfirmed was last cleared because it was full
+}
+
+type postedBatch struct {
+	pipeline   string
+	versions   []alert.Version
+	isFinished bool
 }
 
 type postKey struct {
@@ -40,56 +47,58 @@ type tracedSink struct {
 
 // Publish implements pipeline.Sink.
 func (s tracedSink) Publish(ctx context.Context, batch []alert.Event, options alert.PublishOptions) alert.Delivery {
-	s.posts.begin(s.pipeline, batch)
+	posted := s.posts.begin(s.pipeline, batch)
 	delivery := s.Sink.Publish(ctx, batch, options)
-	s.posts.finish(s.pipeline, batch, delivery)
+	s.posts.finish(posted, batch, delivery)
 	return delivery
 }
 
 // begin remembers a batch that is about to be posted, except for the connector's own events, which
 // have a Kind.
-func (p *postTracker) begin(pipeline string, batch []alert.Event) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.lastBatch == nil {
-		p.lastBatch = map[string][]alert.Version{}
-		p.unconfirmed = map[postKey]alert.Version{}
-	}
-	versions := p.lastBatch[pipeline][:0]
+func (p *postTracker) begin(pipeline string, batch []alert.Event) *postedBatch {
+	posted := &postedBatch{pipeline: pipeline, versions: make([]alert.Version, 0, len(batch))}
 	for i := range batch {
 		if batch[i].Kind == "" {
-			versions = append(versions, batch[i].Version)
+			posted.versions = append(posted.versions, batch[i].Version)
 		}
 	}
-	p.lastBatch[pipeline] = versions
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.unconfirmed == nil {
+		p.unconfirmed = map[postKey]alert.Version{}
+	}
+	p.batches = slices.DeleteFunc(p.batches, func(b *postedBatch) bool { return b.isFinished && b.pipeline == pipeline })
+	p.batches = append(p.batches, posted)
+	return posted
 }
 
-// finish remembers the batch's unconfirmed events, and keeps only the accepted events in lastBatch.
-func (p *postTracker) finish(pipeline string, batch []alert.Event, delivery alert.Delivery) {
+// finish remembers the batch's unconfirmed events, and keeps only its accepted versions.
+func (p *postTracker) finish(posted *postedBatch, batch []alert.Event, delivery alert.Delivery) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
 	for _, i := range delivery.Unconfirmed {
 		e := &batch[i]
-		key := postKey{pipeline: pipeline, id: e.ID}
+		key := postKey{pipeline: posted.pipeline, id: e.ID}
 		if e.Kind == "" && e.Supersedes(p.unconfirmed[key]) {
 			p.unconfirmed[key] = e.Version
 		}
 	}
 
-	accepted := p.lastBatch[pipeline][:0]
+	posted.isFinished = true
+	posted.versions = posted.versions[:0]
 	for i, result := range delivery.Results {
 		e := &batch[i]
 		if result != alert.EventAccepted || e.Kind != "" {
 			continue
 		}
-		accepted = append(accepted, e.Version)
-		key := postKey{pipeline: pipeline, id: e.ID}
+		posted.versions = append(posted.versions, e.Version)
+		key := postKey{pipeline: posted.pipeline, id: e.ID}
 		if len(p.unconfirmed) > 0 && e.LastModified >= p.unconfirmed[key].LastModified {
 			delete(p.unconfirmed, key)
 		}
 	}
-	p.lastBatch[pipeline] = accepted
 
 	if len(p.unconfirmed) > maxPosts {
 		clear(p.unconfirmed)
@@ -107,10 +116,10 @@ func (p *postTracker) list(id alert.ID) (posts []explain.Post, completeSince tim
 			posts = append(posts, explain.Post{Pipeline: key.pipeline, Version: v})
 		}
 	}
-	for pipeline, versions := range p.lastBatch {
-		for _, v := range versions {
+	for _, b := range p.batches {
+		for _, v := range b.versions {
 			if id.IsZero() || id == v.ID {
-				posts = append(posts, explain.Post{Pipeline: pipeline, Version: v, InLastBatch: true})
+				posts = append(posts, explain.Post{Pipeline: b.pipeline, Version: v, InLastBatch: true})
 			}
 		}
 	}

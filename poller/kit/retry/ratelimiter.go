@@ -53,6 +53,14 @@ func (l *RateLimiter) Delay() time.Duration {
 	return l.delay()
 }
 
+// Interval returns the least time between the starts of two requests.
+func (l *RateLimiter) Interval() time.Duration {
+	if l == nil {
+		return 0
+	}
+	return time.Minute / time.Duration(len(l.finishedAt))
+}
+
 func (l *RateLimiter) delay() time.Duration {
 	return max(time.Until(l.nextStart), time.Until(l.finishedAt[l.oldest].Add(time.Minute)), 0)
 }
@@ -70,7 +78,7 @@ func (l *RateLimiter) Begin() (end func(), wait time.Duration) {
 	}
 	now := time.Now()
 	slot := l.oldest
-	l.nextStart = now.Add(time.Minute / time.Duration(len(l.finishedAt)))
+	l.nextStart = now.Add(l.Interval())
 	l.finishedAt[slot] = now
 	l.oldest = (slot + 1) % len(l.finishedAt)
 	return func() {
