@@ -39,6 +39,7 @@ type expression struct {
 	shortHostWarnings []string
 	// usesWholeEvent means that the expression may read fields of the event that uses does not list.
 	usesWholeEvent bool
+	hostTest       func(host string) bool // see leadingHostTest; nil for a Mapping
 }
 
 func (l *language) compileFilter(text string) (*expression, error) {
@@ -50,7 +51,10 @@ func (l *language) compileFilter(text string) (*expression, error) {
 		parsed.neverTrue = append(parsed.neverTrue,
 			errors.New(`is false for every open alert, so nothing would be sent: does it say "and" where "or" is meant?`))
 	}
-	rewrites := []rewrite{l.withComposedAccents(l.matchInAnyDomain, ignoreSpaces, ignoreCase)}
+	rewrites := []rewrite{
+		l.withComposedAccents(l.matchInAnyDomain, ignoreSpaces, ignoreCase),
+		func(root *ast.Node) { parsed.hostTest = leadingHostTest(*root) },
+	}
 	return l.compile(parsed, text, rewrites, expr.Env(l.filterEnv), expr.AsBool())
 }
 

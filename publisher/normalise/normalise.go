@@ -228,6 +228,9 @@ func (n *Normaliser) evaluateSelector(s *selector, a *alert.Alert) truthSet {
 }
 
 func (n *Normaliser) evaluateFilter(s *selector, a *alert.Alert, names hostNames) truthSet {
+	if s.hostTest != nil && names.withInstance == "" && !s.hostTest(names.host) {
+		return mayBeFalse
+	}
 	ev := n.evaluators.Get().(*evaluator)
 	defer n.evaluators.Put(ev)
 	ev.loadAlert(a, names.host, n.cfg.ManagementGroup)
