@@ -50,11 +50,11 @@ func ComputerNamesOf(a *alert.Alert) ComputerNames {
 	if server == "" {
 		server, _ = cutInstance(a)
 	}
-	if server == rawHost {
-		rawHost = ""
-	}
 	names := ComputerNames{server, rawHost, a.PrincipalName, withoutDomain(server), a.NetbiosComputer}
 	for i, name := range names {
+		if i > 0 && name == server { // a pattern need not be tried twice
+			name = ""
+		}
 		names[i] = norm.NFC.String(name)
 	}
 	return names

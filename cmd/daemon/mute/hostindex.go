@@ -1,6 +1,7 @@
 package mute
 
 import (
+	"hash/maphash"
 	"slices"
 	"strings"
 	"sync"
@@ -10,7 +11,7 @@ import (
 	"scomconnector/publisher/normalise"
 )
 
-// maxCachedHosts limits the memory of a hostIndex to about 5 MB. SCOM supports 15,000 agents.
+// maxCachedHosts limits the memory of a hostIndex to about 1 MB. SCOM supports 15,000 agents.
 const maxCachedHosts = 20_000
 
 // hostIndex finds the rules that select an alert's host, at a cost that is independent of the
@@ -21,9 +22,11 @@ type hostIndex struct {
 	byName   map[string][]hostEntry // by exact host name, in lower case
 	patterns []hostEntry            // hosts that have a wildcard, or cannot be a key of byName
 
-	mu            sync.Mutex // guards entriesByHost
-	entriesByHost map[normalise.ComputerNames][]hostEntry
+	mu            sync.Mutex             // guards entriesByHost
+	entriesByHost map[uint64][]hostEntry // by the hash of the host's names, which is faster to compare
 }
+
+var hostSeed = maphash.MakeSeed()
 
 // hostEntry is one host of a rule.
 type hostEntry struct {
@@ -32,7 +35,7 @@ type hostEntry struct {
 }
 
 func newHostIndex(rules []Rule) *hostIndex {
-	index := &hostIndex{byName: map[string][]hostEntry{}, entriesByHost: map[normalise.ComputerNames][]hostEntry{}}
+	index := &hostIndex{byName: map[string][]hostEntry{}, entriesByHost: map[uint64][]hostEntry{}}
 	for i := range rules {
 		if rules[i].MutesAlerts() {
 			index.add(&rules[i])
@@ -67,9 +70,10 @@ func (x *hostIndex) entriesFor(a *alert.Alert) []hostEntry {
 		return x.findEntries(names)
 	}
 
+	key := maphash.Comparable(hostSeed, names)
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	entries, cached := x.entriesByHost[names]
+	entries, cached := x.entriesByHost[key]
 	if cached {
 		return entries
 	}
@@ -78,10 +82,7 @@ func (x *hostIndex) entriesFor(a *alert.Alert) []hostEntry {
 	if len(x.entriesByHost) >= maxCachedHosts {
 		clear(x.entriesByHost)
 	}
-	for i, name := range names {
-		names[i] = strings.Clone(name) // so that no row stays in memory
-	}
-	x.entriesByHost[names] = entries
+	x.entriesByHost[key] = entries
 	return entries
 }
 
