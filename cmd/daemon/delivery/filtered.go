@@ -42,15 +42,12 @@ func (f *recentFiltered) onFiltered(a *alert.Alert) {
 func (f *recentFiltered) add(a *alert.Alert) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if slices.Contains(f.ids, a.ID) {
-		return
-	}
-	now := time.Now()
-	if len(f.alerts) >= maxRecentFiltered && now.Sub(f.lastAdded) < recentFilteredInterval {
+	isTooSoon := len(f.alerts) >= maxRecentFiltered && time.Since(f.lastAdded) < recentFilteredInterval
+	if isTooSoon || slices.Contains(f.ids, a.ID) {
 		return
 	}
 
-	f.lastAdded = now
+	f.lastAdded = time.Now()
 	keep := min(len(f.alerts), maxRecentFiltered-1)
 	facts := f.recorder.Facts(a)
 	entry := v1.HeldAlert{

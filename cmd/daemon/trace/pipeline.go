@@ -174,11 +174,12 @@ func (p *PipelineRecorder) RecordFiltered(a *alert.Alert, selection *normalise.N
 	isNewFor := func(settingsVersion uint64) bool {
 		return p.recorder.cache.MarkSeen(a.Version(), alert.OutcomeFiltered, p.pipeline, settingsVersion)
 	}
-	if !isNewFor(p.filterVersion) {
-		return
-	}
 	// The reason in an earlier entry still holds if the destination's own keys exclude the alert.
-	if p.ownFilterVersion != p.filterVersion && selection.ExcludesWithoutGlobalFilter(a) && !isNewFor(p.ownFilterVersion) {
+	version := p.filterVersion
+	if p.ownFilterVersion != version && selection.ExcludesWithoutGlobalFilter(a) {
+		version = p.ownFilterVersion
+	}
+	if !isNewFor(version) {
 		return
 	}
 
