@@ -13,21 +13,24 @@ const (
 	notesCall rpc.Call[settingsRequest, []string]  = "notes"
 )
 
-// moves lists the destinations that the unmasked settings text points at another receiver. It
+// moves lists the destinations that the unmasked settings point at another receiver. It
 // prefers the leader's result, because a witness cannot decrypt secrets, and so cannot recognize
 // one that was only sealed again. If the call fails, this node's result applies.
-func (c Cluster) moves(ctx context.Context, text []byte) []v1.Move {
-	local, _ := c.serveMoves(ctx, settingsRequest{text}) // never fails
+func (c Cluster) moves(ctx context.Context, next *settings.Cluster) []v1.Move {
+	local := c.localMoves(next)
 	if len(local) > 0 {
-		if fromLeader, err := movesCall.RequestFromLeader(ctx, c.Peers, settingsRequest{text}); err == nil {
+		if fromLeader, err := movesCall.RequestFromLeader(ctx, c.Peers, settingsRequest{next.Text}); err == nil {
 			return fromLeader
 		}
 	}
 	return local
 }
 
-func (c Cluster) serveMoves(_ context.Context, req settingsRequest) (all []v1.Move, _ error) {
-	next := c.parse(req.Settings)
+func (c Cluster) serveMoves(_ context.Context, req settingsRequest) ([]v1.Move, error) {
+	return c.localMoves(c.parse(req.Settings)), nil
+}
+
+func (c Cluster) localMoves(next *settings.Cluster) (all []v1.Move) {
 	for _, m := range c.CurrentSettings.OriginsOf(next).Moves(next) {
 		all = append(all, v1.Move{
 			Destination: m.To.Name,
@@ -35,16 +38,16 @@ func (c Cluster) serveMoves(_ context.Context, req settingsRequest) (all []v1.Mo
 			Resent:      m.To.DropsDuplicates(),
 		})
 	}
-	return all, nil
+	return all
 }
 
-// notes describes which destinations the settings text adds, continues and removes. It uses the
+// notes describes which destinations the next settings add, continue and remove. It uses the
 // leader's result, because the leader matches the destinations with their pipelines.
-func (c Cluster) notes(ctx context.Context, text []byte) []string {
-	if local, _ := c.serveNotes(ctx, settingsRequest{text}); len(local) == 0 { // never fails
+func (c Cluster) notes(ctx context.Context, inUse, next *settings.Cluster) []string {
+	if len(c.CurrentSettings.OriginsOf(next).Notes(inUse, next)) == 0 {
 		return nil
 	}
-	notes, err := notesCall.RequestFromLeader(ctx, c.Peers, settingsRequest{text})
+	notes, err := notesCall.RequestFromLeader(ctx, c.Peers, settingsRequest{next.Text})
 	if err != nil {
 		return []string{"the leader does not say which destinations are new"}
 	}

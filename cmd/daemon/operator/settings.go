@@ -66,9 +66,10 @@ func (s Settings) Preview(ctx context.Context, change api.SettingsChange) (v1.Se
 		warnings = append(warnings, settings.ShortenedWarning)
 	}
 	next, faults := settings.ParseCluster(settings.ClusterFileName, text, settings.Options{Dir: s.Node.Dir})
+	inUse := s.parse(s.State.Config().Text)
 	forbidden := s.Node.CheckLeaksNodeSecrets(next, "", s.State.ConfigHistory)
 	if len(forbidden) == 0 && s.Node.Role != cluster.Witness {
-		warnings = append(warnings, next.NewWarnings(s.parse(s.State.Config().Text))...)
+		warnings = append(warnings, next.NewWarnings(inUse)...)
 	}
 	for _, f := range forbidden {
 		warnings = append(warnings, "this change will be refused: "+f.WithoutLocation())
@@ -78,7 +79,7 @@ func (s Settings) Preview(ctx context.Context, change api.SettingsChange) (v1.Se
 		warnings = append(warnings, r.String())
 	}
 
-	preview := v1.SettingsPreview{Warnings: warnings, Notes: s.notes(ctx, text), Moves: s.moves(ctx, text)}
+	preview := v1.SettingsPreview{Warnings: warnings, Notes: s.notes(ctx, inUse, next), Moves: s.moves(ctx, next)}
 	preview.Faults = lists.Map(slices.Concat(faults, forbidden), settings.Fault.WithoutLocation)
 
 	diff, _ := settings.Diff(s.State.Config().Text, text) // Faults has its error

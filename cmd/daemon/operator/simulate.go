@@ -56,7 +56,7 @@ func (c Cluster) Simulate(ctx context.Context, text []byte, query v1.SimulateQue
 				Cause: resp.Cause,
 			}
 		case resp.Result != nil:
-			resp.Result.Moves = c.moves(ctx, text)
+			resp.Result.Moves = c.moves(ctx, c.parse(text))
 			return *resp.Result, nil
 		}
 		if !retry.Sleep(ctx, jobPollInterval) {
