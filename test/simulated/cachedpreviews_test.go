@@ -6,6 +6,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/testmain"
@@ -102,5 +103,19 @@ func TestCommandsDoNotReadTheOpenAlertsAgain(t *testing.T) {
 		if lam := simulation.Destinations[0]; lam.Held != len(backups) {
 			t.Errorf("%s would lose %d alerts, want %d", lam.Name, lam.Held, len(backups))
 		}
+	})
+}
+
+func TestAPreviewReadsSCOMIfTheCacheIsFull(t *testing.T) {
+	atTerminal(t, site{settings: quick}, func(w *world) {
+		adjust := w.adjust
+		w.adjust = func(o *daemon.Options) {
+			adjust(o)
+			o.StoreBytes = 2000
+		}
+		w.raiseWarnings(20)
+		w.startNodes()
+		w.pass(5 * time.Minute)
+		w.runs("mute --host srv --for 1h --yes", 0, "20 open alerts")
 	})
 }
