@@ -16,7 +16,8 @@ import (
 )
 
 var (
-	seeds        = flag.Uint64("seeds", defaultSeeds(), "run the seeds from 1 to this one")
+	seeds        = flag.Uint64("seeds", defaultSeeds(), "run this many seeds")
+	firstSeed    = flag.Uint64("from", 1, "the first of those seeds")
 	oneSeed      = flag.Uint64("seed", 0, "run only this seed")
 	soak         = flag.Duration("soak", 0, "run new seeds for this long")
 	withSyncBack = flag.Bool("syncback", false, "draw only small sites with SyncBack")
@@ -39,7 +40,7 @@ func defaultSeeds() uint64 {
 func TestMain(m *testing.M) { os.Exit(testmain.Run(m)) }
 
 func TestConvergence(t *testing.T) {
-	first, more := uint64(1), func(n uint64) bool { return n < *seeds }
+	first, more := *firstSeed, func(n uint64) bool { return n < *seeds }
 	switch {
 	case *oneSeed != 0:
 		first, more = *oneSeed, func(n uint64) bool { return n == 0 }

@@ -14,7 +14,7 @@
 //   - The site has one node, a pair, or a pair with a witness. It has 1 to 5 destinations with
 //     filters, mapped keys, and the same or different Groups. It reconciles every minute, every
 //     half hour or daily. Some Filters use the management pack, whose look-ups can fail
-//     (packs_test.go).
+//     (packs_test.go). The cache of open alerts has room for all, for about ten, or for none.
 //   - The receivers include a LAM, APEX AIOps, a pager, a ticket system that responds with 404 to
 //     an unknown close, an append-only table, four chats (vendors_test.go), a pager whose ends
 //     people read (ntfy_test.go), and Jira with its separate address for closes, as its own type

@@ -205,6 +205,7 @@ func (s *site) breakSCOM() {
 		scomFault{"answers with rows that are 5 s old", scomtest.Faults{DelayAfterRead: 5 * time.Second}},
 		scomFault{"answers after 12 s", scomtest.Faults{Latency: 12 * time.Second}},
 		scomFault{"answers with rows that are 45 s old", scomtest.Faults{DelayAfterRead: 45 * time.Second}},
+		scomFault{"lists open alerts that are 45 s old", scomtest.Faults{Path: scomtest.OpenAlertsPath, DelayAfterRead: 45 * time.Second}},
 		scomFault{"rejects two logons", scomtest.Faults{Path: "authenticate", WrongPassword: true, Count: 2}},
 		scomFault{"answers logons with an unknown error", scomtest.Faults{Path: "authenticate", Status: 500}},
 		scomFault{"answers 503", scomtest.Faults{Status: 503}},

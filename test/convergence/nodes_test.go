@@ -73,6 +73,12 @@ func (s *site) copyOf(d data) data {
 	return c
 }
 
+// Limits for the cache of open alerts.
+const (
+	noRow   = 1
+	tenRows = 6000
+)
+
 // start runs a node with the newest settings as its file, as the manual asks of a backup.
 func (s *site) start(n *node) {
 	file, faults := settings.ParseNode("node.json", []byte(n.file), "/")
@@ -86,6 +92,7 @@ func (s *site) start(n *node) {
 		Listener: s.listen(n.host + ":8085"), ClusterListener: s.listen(n.host + ":8086"),
 		Log: log.Logger().Named(n.id), Audit: log.Audit().Named(n.id), LogLevels: log,
 		HeartbeatInterval: 500 * time.Millisecond, // much of what a history costs is heartbeats
+		StoreBytes:        map[uint64]int{1: noRow, 2: tenRows}[s.seed%5],
 		Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 			if p.killed.Load() {
 				return nil, errors.New("this process was killed")

@@ -204,7 +204,8 @@ func TestNewLabelsAndRemovedAlertsLeaveNothingFiring(t *testing.T) {
 		_, early, late := w.warning("a"), w.warning("b"), w.warning("c")
 		am.shows(5*time.Second, "a warning", "b warning", "c warning")
 		w.pass(5 * time.Minute)
-		w.group.Delete(early) // the next pipeline never sees it
+		w.group.Delete(early)
+		w.pass(90 * time.Second) // a reconcile misses it, so the next pipeline never sees it
 		w.change("primary", `"Type"`, `"Filter": "name != 'd'", "Mapping": {"labels.team": "'sql'", "severity": "5"}, "Type"`)
 		w.warning("d")
 		am.shows(10*time.Second, "a critical sql", "b warning", "c critical sql")

@@ -44,7 +44,7 @@ func TestADeadServerIsOnePageInEveryLanguage(t *testing.T) {
 		v.crashAndStart("primary") // restarts no timer
 		v.wantIncidents("when it has outlasted the first", 70*time.Second, 5, 4)
 		v.group.Delete(vanished)
-		v.muteForMinutes(1, v1.MuteSelection{Host: "other"}) // its end starts a reconcile
+		v.crashAndStart("primary") // the new leader lists the open alerts
 		v.wantIncidents("after a first alert has vanished", 7*time.Minute, 6, 5)
 	})
 }
