@@ -49,7 +49,7 @@ type Row struct {
 	Raw   []byte // the row's JSON; only with Err; valid only until the callback returns
 	Err   error
 	// Checksum is equal for two rows of one process only if all their fields are. It is zero unless the
-	// alert is open, and several pipelines share the response.
+	// alert is open, and comes from a mirror.
 	Checksum uint64
 }
 

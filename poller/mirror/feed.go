@@ -1,7 +1,6 @@
 package mirror
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -242,7 +241,10 @@ type Activity struct {
 func (f *Feed) Activity() Activity {
 	f.mirror.mu.Lock()
 	defer f.mirror.mu.Unlock()
-	activity := cmp.Or(f.poller, &poller{activity: Activity{IsIdle: true}}).activity
+	activity := Activity{IsIdle: true}
+	if f.poller != nil {
+		activity = f.poller.activity
+	}
 	activity.IsSweeping = f.sweep != nil
 	return activity
 }

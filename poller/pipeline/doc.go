@@ -1,7 +1,7 @@
-// Package pipeline reads alerts from SCOM and delivers them to one destination. The package
-// cmd/daemon/delivery runs one Pipeline for each destination while its node is the leader.
-// reader_rows.go shows what happens to one alert, and pipeline.go how a pipeline starts and stops.
-// ports.go has the interfaces.
+// Package pipeline decides about the alerts that a mirror.Mirror reads, and delivers them to one
+// destination. The package cmd/daemon/delivery runs one Pipeline for each destination while its node is
+// the leader. reader_rows.go shows what happens to one alert, and pipeline.go how a pipeline starts and
+// stops. ports.go has the interfaces.
 //
 // # Guarantees
 //
@@ -16,8 +16,8 @@
 //
 // # Reader and sender
 //
-// Two goroutines do the work. The reader (reader*.go) sends one query at a time, chosen by the
-// package window, and fills batches (reader_batcher.go). The sender (sender*.go) posts a batch,
+// Two goroutines do the work. The reader (reader*.go) follows the pipeline's feed of the
+// mirror, and fills batches (reader_batcher.go). The sender (sender*.go) posts a batch,
 // commits it (sender_commit.go), and takes the next one. It also sends the connector's alarms and
 // heartbeats (sender_selfevents.go). Three batches circulate between the two (queue.go), so memory
 // is bounded, whatever the size of a response.
@@ -27,26 +27,17 @@
 // most urgent ones (pacer_order.go). Its batch is one request, or as many as may join those in
 // flight (sender_overlap.go).
 //
-// SCOM's REST interface neither sorts nor pages, so a response is an unordered stream. Rows are
-// sent in batches while the response is still being read, and the cursor moves only after its last
-// byte.
-//
-// Each pipeline has its own cursor, but the package share joins the queries of pipelines that
-// select the same alerts. The pauses between polls (reader_cadence.go) account for the load of all
-// of them.
-//
 // # Failures
 //
 // A rejected event is retried or parked (set aside for an operator) as the package rejections
 // decides (sender_retry.go), while other events continue. While the destination is certainly down,
-// the sender waits (sender_outage.go) and nothing is read: a connection to a SCOM web console must
-// not hang for hours, and SCOM keeps the changes.
+// the sender waits (sender_outage.go). The reader then only counts the changes, and reads them again
+// afterwards (reader_replay.go).
 //
 // SCOM may return a row up to half a minute after the row's timestamp. Three things handle that.
 // The cursor stays Config.SettleDelay behind the console's clock. Full reads begin Config.Overlap
-// before the cursor. The reconcile (reader_reconcile*.go, reader_vanished.go) is a periodic check
-// that compares all open alerts with all sent ones. It takes only one short step between two polls,
-// so it delays a new alert by one step at most.
+// before the cursor. And the reconcile (reader_reconcile.go, reader_missing.go, reader_vanished.go)
+// compares all open alerts with all sent ones.
 //
 // # Which changes are sent
 //

@@ -16,7 +16,7 @@ import (
 func (r *reader) encodeEvent(ctx context.Context, row *row) error {
 	a := row.Alert
 	if row.decision.Reminder.IsSent() {
-		a = new(*a) // copy the alert, because other pipelines may share it
+		a = new(*a) // copy the alert, because a lookup may keep it
 		a.RemindedAt = r.scomNow().Time()
 	}
 	buf, err := r.pipeline.encoder.Append(r.batcher.buffer(), a)
@@ -130,7 +130,7 @@ func (r *reader) knownForClose(id alert.ID) (known decide.Known) {
 // selectForClosing allows it. If the alert's key at the destination is unknown, a close would open
 // a new alert there instead. In that case an entry is parked (stored for an operator) that requests
 // a manual close.
-func (r *reader) closeVanished(ctx context.Context, p *comparison) error {
+func (r *reader) closeVanished(ctx context.Context, p *reconcile) error {
 	vanished := r.reconciler.vanished
 	var manual []alert.Version
 	gone := vanished.selectForClosing(p)

@@ -14,12 +14,12 @@ import (
 	"scomconnector/poller/mirror"
 )
 
-// This file has the second phase of a comparison: it queries by ID the sent alerts that were not in the
+// This file has the second phase of a reconcile: it queries by ID the sent alerts that were not in the
 // sweep. An alert that SCOM returns is processed like any other row. The others count as absent.
 
-// maxAbsentPerComparison is how many alerts SCOM may fail to return before a comparison stops querying.
-// That many are absent only if something is wrong. The next comparison queries the rest.
-const maxAbsentPerComparison = 1000
+// maxAbsentPerReconcile is how many alerts SCOM may fail to return before a reconcile stops querying.
+// That many are absent only if something is wrong. The next reconcile queries the rest.
+const maxAbsentPerReconcile = 1000
 
 // listMissing begins the phase.
 func (c *reconciler) listMissing() {
@@ -48,7 +48,7 @@ func (r *reader) queryMissingAlerts(ctx context.Context) {
 		var pause time.Duration
 		pause, err = r.queryNextMissing(ctx)
 		pauses += pause
-		if len(p.absent) >= maxAbsentPerComparison {
+		if len(p.absent) >= maxAbsentPerReconcile {
 			p.unqueried = append(p.unqueried, p.missing...)
 			p.missing = nil
 		}
@@ -121,7 +121,7 @@ func (c *reconciler) shrinkOrSkipQuery(fault *alert.Fault) {
 	p.missing = p.missing[1:]
 	c.failedQueries = 0
 	c.skippedQueries++
-	// If all queries by ID seem to fail, end the comparison, so that they do not delay the next.
+	// If all queries by ID seem to fail, end the reconcile, so that they do not delay the next.
 	if c.skippedQueries > mirror.MaxSkippedQueries {
 		p.unqueried = append(p.unqueried, p.missing...)
 		p.missing = nil

@@ -26,21 +26,21 @@ const (
 // finds changes that no poll has returned, and closes alerts that have vanished from SCOM. Its
 // state is not stored, and only the reader's goroutine uses it.
 //
-// Each sweep of the feed begins a comparison. The Mirror sweeps periodically, and on request.
+// Each sweep of the feed begins a reconcile. The Mirror sweeps periodically, and on request.
 type reconciler struct {
 	pipeline *Pipeline
 	log      hclog.Logger
-	vanished *vanishedTracker // sent alerts that comparisons do not find in SCOM
+	vanished *vanishedTracker // sent alerts that reconciles do not find in SCOM
 
-	running        *comparison // nil if there is none
-	requestAt      time.Time   // when to request a sweep; zero if the periodic ones suffice
-	lastBegunAt    time.Time   // when the last comparison began
-	lastCompleteAt time.Time   // when one last compared everything, or the pipeline started
-	hasCompleted   bool        // one of this pipeline has compared everything
-	overdue        bool        // they keep failing, so the destination may be missing changes
-	overdueLogged  bool        // this pipeline has logged why they are overdue
-	handledMerge   time.Time   // time of the last merge of two nodes' states that was handled
-	// isRequired is set if the destination may be missing changes that only a comparison finds. Until
+	running        *reconcile // nil if there is none
+	requestAt      time.Time  // when to request a sweep; zero if the periodic ones suffice
+	lastBegunAt    time.Time  // when the last reconcile began
+	lastCompleteAt time.Time  // when one last compared everything, or the pipeline started
+	hasCompleted   bool       // one of this pipeline has compared everything
+	overdue        bool       // they keep failing, so the destination may be missing changes
+	overdueLogged  bool       // this pipeline has logged why they are overdue
+	handledMerge   time.Time  // time of the last merge of two nodes' states that was handled
+	// isRequired is set if the destination may be missing changes that only a reconcile finds. Until
 	// one completes, polls do not prove that the destination is current.
 	isRequired bool
 
@@ -52,26 +52,26 @@ type reconciler struct {
 	skippedQueries int             // queries skipped since the last successful one
 }
 
-// comparison is one reconcile. It first follows a sweep. Then it queries by ID the sent alerts that were
+// reconcile is one comparison. It first follows a sweep. Then it queries by ID the sent alerts that were
 // not in it (reader_missing.go).
-type comparison struct {
+type reconcile struct {
 	startedAt        time.Time
 	sentCount        int                        // alerts that were open at the destination when it began
 	unseen           map[alert.ID]alert.Version // those of them that the sweep has not had; nil after its end
 	missing          []alert.Version            // sent but not seen; still to be queried by ID
-	unqueried        []alert.Version            // missing alerts that are left to the next comparison
+	unqueried        []alert.Version            // missing alerts that are left to the next reconcile
 	absent           []alert.Version            // not returned by the query by ID either
 	idQuerySucceeded bool                       // at least one query by ID has succeeded
 	unqueryable      []alert.ID                 // alerts for which the query by ID keeps failing
 	incomplete       bool                       // a part of the sweep, or the remaining queries by ID, were skipped
 	groupMissing     bool                       // SCOM did not find one of the configured groups
-	needsAnother     bool                       // the next comparison must follow at once
+	needsAnother     bool                       // the next reconcile must follow at once
 }
 
 // isSweeping reports whether c is in its first phase. c may be nil.
-func (c *comparison) isSweeping() bool { return c != nil && c.unseen != nil }
+func (c *reconcile) isSweeping() bool { return c != nil && c.unseen != nil }
 
-// newReconciler schedules the first comparison of a pipeline.
+// newReconciler schedules the first reconcile of a pipeline.
 func newReconciler(p *Pipeline, log hclog.Logger, versions *inFlight) *reconciler {
 	cfg := p.cfg
 	pos := p.feed.Bookmark()
@@ -138,7 +138,7 @@ func newReconciler(p *Pipeline, log hclog.Logger, versions *inFlight) *reconcile
 	return c
 }
 
-// require requests a sweep at once. A running comparison may already have passed the affected alerts, so
+// require requests a sweep at once. A running reconcile may already have passed the affected alerts, so
 // another follows it.
 func (c *reconciler) require() {
 	if c.pipeline.cfg.Stream != StreamAlerts {
@@ -154,7 +154,7 @@ func (c *reconciler) require() {
 // awaitsReconcile reports whether the destination may be missing changes that no poll returns.
 func (r *reader) awaitsReconcile() bool { return r.reconciler.isRequired || r.rereads.staleRows > 0 }
 
-// advanceReconcile requests the sweep that is due, and continues a comparison whose sweep has ended.
+// advanceReconcile requests the sweep that is due, and continues a reconcile whose sweep has ended.
 func (r *reader) advanceReconcile(ctx context.Context) {
 	c := r.reconciler
 	if r.pipeline.cfg.Stream != StreamAlerts {
@@ -200,8 +200,8 @@ func (c *reconciler) requestSweepIfDue() {
 	}
 }
 
-// onSweepBegun begins a comparison with a snapshot of the alerts that are open at the destination. A
-// comparison that is querying by ID finishes first, or frequent sweeps would keep each from its end.
+// onSweepBegun begins a reconcile with a snapshot of the alerts that are open at the destination. A
+// reconcile that is querying by ID finishes first, or frequent sweeps would keep each from its end.
 func (r *reader) onSweepBegun() {
 	c := r.reconciler
 	p := r.pipeline
@@ -225,7 +225,7 @@ func (r *reader) onSweepBegun() {
 	r.summaries.BeginReading()
 	c.requestAt = time.Time{}
 	c.lastBegunAt = time.Now()
-	c.running = &comparison{startedAt: c.lastBegunAt, unseen: map[alert.ID]alert.Version{}}
+	c.running = &reconcile{startedAt: c.lastBegunAt, unseen: map[alert.ID]alert.Version{}}
 	for last := range p.ledger.Open() {
 		c.running.unseen[last.ID] = last.Version
 	}
@@ -239,14 +239,14 @@ func (c *reconciler) markSeen(id alert.ID) {
 	}
 }
 
-// abandonSweep drops a comparison whose sweep has not ended.
+// abandonSweep drops a reconcile whose sweep has not ended.
 func (c *reconciler) abandonSweep() {
 	if c.running.isSweeping() {
 		c.running = nil
 	}
 }
 
-// onSweepEnded moves the comparison on to the sent alerts that the sweep has not had.
+// onSweepEnded moves the reconcile on to the sent alerts that the sweep has not had.
 func (r *reader) onSweepEnded(ctx context.Context, end *mirror.SweepEnded) {
 	c := r.reconciler
 	r.decideLastRows(ctx, r.lastRows.ofSweep)
@@ -269,14 +269,14 @@ func (r *reader) onSweepEnded(ctx context.Context, end *mirror.SweepEnded) {
 	}
 }
 
-// finishReconcile ends a comparison, and closes the alerts that have vanished from SCOM.
+// finishReconcile ends a reconcile, and closes the alerts that have vanished from SCOM.
 func (r *reader) finishReconcile(ctx context.Context) {
 	c := r.reconciler
 	done := c.running
 	c.running = nil
 	r.watched.uncountUnseenSince(done.startedAt)
 	r.reportLookups()
-	if err := r.closeVanished(ctx, done); err != nil { // the next comparison finds the remaining alerts again
+	if err := r.closeVanished(ctx, done); err != nil { // the next reconcile finds the remaining alerts again
 		r.log.Debug("not all vanished alerts are closed yet", "error", err)
 	}
 	// While many alerts have vanished, the account may have lost sight of the held ones too.
@@ -285,13 +285,13 @@ func (r *reader) finishReconcile(ctx context.Context) {
 	}
 	_ = r.batcher.flush(ctx, nil) // the next poll flushes again
 
-	// A comparison counts as complete even if the query for a single alert always fails.
+	// A reconcile counts as complete even if the query for a single alert always fails.
 	if !done.incomplete && (done.idQuerySucceeded || len(done.unqueryable) < 2) {
 		c.reportComplete(done)
 	}
 	if interval := c.interval(); interval < r.pipeline.cfg.MirrorConfig().PassInterval {
 		c.requestAt = done.startedAt.Add(interval)
-	} else if done.incomplete { // its warnings stay until a comparison is complete
+	} else if done.incomplete { // its warnings stay until a reconcile is complete
 		c.requestAt = done.startedAt.Add(mirror.MinPassInterval)
 	}
 	if done.needsAnother {
@@ -299,7 +299,7 @@ func (r *reader) finishReconcile(ctx context.Context) {
 	}
 }
 
-func (c *reconciler) reportComplete(done *comparison) {
+func (c *reconciler) reportComplete(done *reconcile) {
 	c.lastCompleteAt = time.Now()
 	c.overdue = false
 	c.overdueLogged = false
@@ -312,18 +312,18 @@ func (c *reconciler) reportComplete(done *comparison) {
 	c.pipeline.live.setWarning(warnSCOMUnreadable, "")
 }
 
-// interval returns how soon the pipeline needs the next comparison.
+// interval returns how soon the pipeline needs the next reconcile.
 func (c *reconciler) interval() time.Duration {
 	cfg := c.pipeline.cfg
 	d := cfg.MirrorConfig().PassInterval
-	// The first comparison finds the alerts in maintenance mode, whose end no poll shows.
+	// The first reconcile finds the alerts in maintenance mode, whose end no poll shows.
 	if cfg.UsesMaintenance && !c.hasCompleted || c.isRequired || len(c.vanished.confirmed) > 0 {
 		return min(d, watchInterval)
 	}
 	if len(c.vanished.absent) > 0 {
 		d = min(d, minAbsence+watchInterval)
 	}
-	if c.overdue { // the status shows a warning until a comparison succeeds
+	if c.overdue { // the status shows a warning until a reconcile succeeds
 		d = min(d, mirror.MinPassInterval)
 	}
 	return d
@@ -344,7 +344,7 @@ func (c *reconciler) onQueryFailed(fault *alert.Fault) {
 	c.pipeline.live.set(func(s *Status) { s.ReconcileFails = true })
 }
 
-// warnFailing shows a warning in the status, which stays until a comparison is complete.
+// warnFailing shows a warning in the status, which stays until a reconcile is complete.
 func (c *reconciler) warnFailing(f *alert.Fault) {
 	c.pipeline.live.setWarning(warnReconcile, fmt.Sprintf(
 		"the open alerts could not be compared with what was sent: changes that SCOM showed late, "+

@@ -19,7 +19,7 @@ import (
 
 const (
 	// minAbsence is how long a sent alert must be missing from SCOM before it counts as vanished.
-	// Two passes of the reconcile, the periodic check of all open alerts, must miss it at least
+	// Two reconciles (checks of all open alerts) must miss it at least
 	// this far apart.
 	minAbsence = 10 * time.Minute
 	// It is suspicious if more than maxVanishedCount alerts vanish, and they are also more than
@@ -31,10 +31,10 @@ const (
 	// vanish, and they are more than half of a destination's open alerts.
 	minVanishedMajority = 5
 	// If a pipeline stops while it waits for an operator to confirm its vanished alerts, it still
-	// counts as waiting for restartGracePeriod. That gives its successor time for a first pass.
+	// counts as waiting for restartGracePeriod. That gives its successor time for a first reconcile.
 	restartGracePeriod = 5 * time.Minute
 	// titleSearchTimeout limits a search for the names of vanished alerts. It is shorter than the
-	// usual time between two passes.
+	// usual time between two reconciles.
 	titleSearchTimeout = 30 * time.Second
 )
 
@@ -57,13 +57,13 @@ func tooManyVanished(vanished, open int) bool {
 // ready, and safe for concurrent use.
 type sharedVanishedState struct {
 	mu               sync.Mutex
-	lastNewAbsenceAt time.Time // start of the last pass that missed an alert for the first time
+	lastNewAbsenceAt time.Time // start of the last reconcile that missed an alert for the first time
 	// awaitingConfirmation has the names of the pipelines that wait for an operator's confirmation.
 	// The value is when the entry expires, or zero while the pipeline runs.
 	awaitingConfirmation map[string]time.Time
 }
 
-// recordNewAbsence notes that a pass, which began at the given time, has missed an alert for the
+// recordNewAbsence notes that a reconcile, which began at the given time, has missed an alert for the
 // first time.
 func (v *sharedVanishedState) recordNewAbsence(at time.Time) {
 	v.mu.Lock()
@@ -73,9 +73,9 @@ func (v *sharedVanishedState) recordNewAbsence(at time.Time) {
 	}
 }
 
-// hasNewAbsenceSince reports whether a pass that began after t has found an alert missing for the
-// first time. A pipeline whose last pass began at t must then run a pass too, before another
-// pipeline closes anything. Passes that began within a second count as the same, shared pass.
+// hasNewAbsenceSince reports whether a reconcile that began after t has found an alert missing for the
+// first time. A pipeline whose last reconcile began at t must then run a reconcile too, before another
+// pipeline closes anything. Reconciles that began within a second count as one.
 func (v *sharedVanishedState) hasNewAbsenceSince(t time.Time) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -108,19 +108,19 @@ func (v *sharedVanishedState) onPipelineStopped(pipeline string) {
 	}
 }
 
-// vanishedTracker tracks the sent alerts that a pipeline's reconcile passes do not find in SCOM,
+// vanishedTracker tracks the sent alerts that a pipeline's reconciles do not find in SCOM,
 // until they are closed or reappear. The reader's goroutine owns it.
 type vanishedTracker struct {
 	pipeline *Pipeline
 	log      hclog.Logger
 	inFlight *inFlight
 
-	absent map[alert.ID]absence // alerts that the last pass did not find, even by ID
+	absent map[alert.ID]absence // alerts that the last reconcile did not find, even by ID
 	// manualCloses lists the alerts that an operator must close by hand at the destination. The
 	// map's key identifies the parked entry (a stored notice for the operator) that lists them.
 	manualCloses map[alert.ID][]alert.Version
-	// missed are the alerts that the last pass found absent or did not query. It is nil until the
-	// first pass has ended.
+	// missed are the alerts that the last reconcile found absent or did not query. It is nil until the
+	// first reconcile has ended.
 	missed map[alert.ID]alert.Version
 	// confirmed are the alerts that an operator has confirmed as gone. They stay until their closes
 	// are committed or they reappear.
@@ -146,9 +146,9 @@ func newVanishedTracker(p *Pipeline, log hclog.Logger, versions *inFlight) *vani
 	}
 }
 
-// selectForClosing processes the result of a pass, and returns the alerts that may be closed: they
+// selectForClosing processes the result of a reconcile, and returns the alerts that may be closed: they
 // have been absent for long enough, and need no further confirmation.
-func (c *vanishedTracker) selectForClosing(p *comparison) []alert.Version {
+func (c *vanishedTracker) selectForClosing(p *reconcile) []alert.Version {
 	if p.groupMissing { // the alerts may be absent only because a configured SCOM group is missing
 		p.absent = nil
 		p.unqueried = nil
@@ -184,8 +184,8 @@ func (c *vanishedTracker) hasManualCloseNotice(v alert.Version) bool {
 	return false
 }
 
-// queryPriority returns a sort key that puts alerts first if an earlier pass found them absent. A
-// pass thus finishes the work that the earlier pass began.
+// queryPriority returns a sort key that puts alerts first if an earlier reconcile found them absent. A
+// reconcile thus finishes the work that the earlier reconcile began.
 func (c *vanishedTracker) queryPriority(id alert.ID) int {
 	if _, ok := c.absent[id]; ok {
 		return 0
@@ -193,11 +193,11 @@ func (c *vanishedTracker) queryPriority(id alert.ID) int {
 	return 1
 }
 
-// rememberMissed stores the alerts that the pass did not find. An operator's confirmation that
-// arrived during the pass applies only to the alerts that the previous pass missed. After a
-// pipeline's first pass it applies to the alerts of that pass, unless there are more than
+// rememberMissed stores the alerts that the reconcile did not find. An operator's confirmation that
+// arrived during the reconcile applies only to the alerts that the previous reconcile missed. After a
+// pipeline's first reconcile it applies to the alerts of that reconcile, unless there are more than
 // inheritedCount.
-func (c *vanishedTracker) rememberMissed(p *comparison) {
+func (c *vanishedTracker) rememberMissed(p *reconcile) {
 	c.applyConfirmation()
 	first := c.missed == nil
 	c.missed = make(map[alert.ID]alert.Version, len(p.absent)+len(p.unqueried))
@@ -213,8 +213,8 @@ func (c *vanishedTracker) rememberMissed(p *comparison) {
 	}
 }
 
-// applyConfirmation applies an operator's new confirmation to the alerts that the last pass has
-// missed, and reports whether there was one. A confirmation stays pending until the first pass has
+// applyConfirmation applies an operator's new confirmation to the alerts that the last reconcile has
+// missed, and reports whether there was one. A confirmation stays pending until the first reconcile has
 // ended. It also updates Status.VanishedConfirmed.
 func (c *vanishedTracker) applyConfirmation() (applied bool) {
 	applied = c.missed != nil && c.pipeline.vanishedConfirmed.CompareAndSwap(true, false)
@@ -238,9 +238,9 @@ func (c *vanishedTracker) isCurrent(v alert.Version) bool {
 	return c.pipeline.ledger.Entry(v.ID).Last.Version == v
 }
 
-// updateAbsences stores the alerts that the pass found absent. It returns the alerts that have been
+// updateAbsences stores the alerts that the reconcile found absent. It returns the alerts that have been
 // absent in the same version for minAbsence, or are confirmed as gone.
-func (c *vanishedTracker) updateAbsences(p *comparison, now time.Time) (gone []alert.Version) {
+func (c *vanishedTracker) updateAbsences(p *reconcile, now time.Time) (gone []alert.Version) {
 	before := c.absent
 	c.absent = make(map[alert.ID]absence, len(p.absent))
 	for _, v := range p.absent {
@@ -273,12 +273,12 @@ func (c *vanishedTracker) reportUnconfirmed(count, open int) (anyWaits bool) {
 	return c.pipeline.shared.vanishing.setAwaitsConfirmation(c.pipeline.cfg.Name, count > 0)
 }
 
-// searchTitles looks up, in the local history, the names of the alerts that the last pass did not
+// searchTitles looks up, in the local history, the names of the alerts that the last reconcile did not
 // find in SCOM. Some destinations need the name in order to close an alert. Alerts that have an
 // identity need no search, and the same set of alerts is not searched for twice in a
 // row.
 //
-// The search runs in the background. Nothing waits for it, because only a later pass closes these
+// The search runs in the background. Nothing waits for it, because only a later reconcile closes these
 // alerts.
 func (c *vanishedTracker) searchTitles(ctx context.Context, watches *watched) {
 	ids := map[alert.ID]bool{}
@@ -363,7 +363,7 @@ func (c *vanishedTracker) parkManualCloses(ctx context.Context, batches *batcher
 }
 
 // commitManualCloses commits as closed the alerts that an operator must close by hand. It does so
-// only once the parked entry that lists them is stored. The commit keeps a later pass from parking
+// only once the parked entry that lists them is stored. The commit keeps a later reconcile from parking
 // a second entry for them.
 func (c *vanishedTracker) commitManualCloses(ctx context.Context, batches *batcher) error {
 	for key, gone := range c.manualCloses {

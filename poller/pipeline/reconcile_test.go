@@ -140,7 +140,8 @@ func TestReconcileFindsVanishedAlertsByTheirIds(t *testing.T) {
 		}
 		r.pass(3 * time.Minute)
 		before := alert.MillisOf(r.scom.now())
-		for n := range 200 { // closed long ago, says SCOM, and shown only now
+		r.scom.set(300, 0, 0) // moves the cursor past the closes
+		for n := range 200 {  // closed long ago, says SCOM, and shown only now
 			r.scom.setAt(n, 255, before.Time().Add(-2*time.Minute+time.Duration(n)*time.Millisecond), 10*time.Minute)
 		}
 		r.pass(time.Hour)

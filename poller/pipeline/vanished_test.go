@@ -52,7 +52,7 @@ func TestADestinationAsksIfMostOfItsAlertsVanish(t *testing.T) {
 
 func TestAConfirmationCoversOnlyTheAlertsThatWereCounted(t *testing.T) {
 	testmain.SkipUnlessReal(t)
-	for name, counted := range map[string]int{"none": 0, "some": 30, "more than a pass asks for": maxAbsentPerComparison + 300} {
+	for name, counted := range map[string]int{"none": 0, "some": 30, "more than a pass asks for": maxAbsentPerReconcile + 300} {
 		runInBubble(t, name, func(t *testing.T) {
 			r := newRig(t, nil)
 			all := counted + 200

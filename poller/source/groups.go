@@ -69,7 +69,7 @@ func (s groupSource) Poll(ctx context.Context, q alert.Query, row func(alert.Row
 			return alert.Response{}, err
 		}
 	}
-	slices.Sort(missing) // the text must be the same for pipelines that share queries but order their groups differently
+	slices.Sort(missing) // pipelines that order their groups differently share a mirror
 	total.MissingGroups = human.List(missing, "and")
 	return total, nil
 }

@@ -39,7 +39,8 @@ func (w *Window) sharesClock(other *Window) bool {
 
 // unreadFrom returns the earliest time that a change can have if no response has returned it yet.
 func (w *Window) unreadFrom() alert.Millis {
-	if !w.Progress().UpToDate || w.completeAt == 0 {
+	// Until a requested full read is done, the windows that w serves have not read as far as w.
+	if !w.Progress().UpToDate || w.completeAt == 0 || w.fullReadRequested {
 		return w.fullReadFrom()
 	}
 	return max(w.fullReadFrom(), w.completeAt.Add(-w.cfg.SettleDelay-w.cfg.Overlap))

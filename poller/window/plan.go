@@ -95,7 +95,7 @@ func (w *Window) choosePlan(now time.Time, serverNow alert.Millis) Plan {
 	full := w.newestPlausible == 0 || w.lastFullReadAt.IsZero() || w.fullReadRequested || isFullReadDue
 	if w.catchingUp {
 		from = w.readUpTo
-	} else if full && w.limit.isExceededBy(w.passRows) {
+	} else if full && w.limit.isExceededBy(w.readRows) {
 		reach = from
 	}
 

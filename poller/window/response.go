@@ -67,10 +67,10 @@ func (w *Window) OnResponse(p Plan, resp Response, startedAt time.Time) {
 		w.leap = noLeap
 	}
 	if !w.catchingUp {
-		w.passStart = startedAt
-		w.passRows = 0
+		w.readStart = startedAt
+		w.readRows = 0
 	}
-	w.passRows += resp.Rows
+	w.readRows += resp.Rows
 	complete := w.isComplete(p, resp)
 	if p.Kind != KindFast {
 		// A fast poll may begin after rows that appear late. If it moved the cursor, those rows
@@ -164,9 +164,9 @@ func (w *Window) updateProgress(p Plan, resp Response, startedAt time.Time) {
 	}
 
 	if p.Kind != KindFast {
-		w.lastFullReadAt = w.passStart
+		w.lastFullReadAt = w.readStart
 		w.fullReadRequested = false
-		w.newestSeenSettled = w.newestSeenSettled || w.passStart.Sub(w.newestSeenAt) >= w.cfg.Overlap+w.cfg.SettleDelay
+		w.newestSeenSettled = w.newestSeenSettled || w.readStart.Sub(w.newestSeenAt) >= w.cfg.Overlap+w.cfg.SettleDelay
 	}
 	w.readUpTo = serverNow
 	w.catchingUp = false

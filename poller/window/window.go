@@ -103,9 +103,9 @@ type Window struct {
 	narrowUntil             time.Time
 	narrowFrom, skippedFrom alert.Millis
 
-	// State of the current pass: the queries that together return all changes since the cursor.
-	passStart time.Time // when the first query of the pass began
-	passRows  int       // rows in all responses of the pass
+	// State of the current read: the queries that together return all changes since the cursor.
+	readStart time.Time // when the first of them began
+	readRows  int       // rows in all their responses
 	// completeAt is SCOM's clock at the last response up to which no row can have been missed. See
 	// isComplete.
 	completeAt alert.Millis

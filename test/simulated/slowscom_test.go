@@ -8,6 +8,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/pipeline"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
 	"scomconnector/test/testmain"
 )
 
@@ -145,5 +146,51 @@ func TestANodeWithGroupsThatStartsBesideASlowSCOMIsNeverRed_Slow(t *testing.T) {
 			}
 			return len(w.eventsOf(dead)) > 0
 		})
+	})
+}
+
+func TestANewLeaderPagesWhileSCOMListsItsOpenAlerts(t *testing.T) {
+	atPagerDuty(t, recipe{}, site{nodes: 1}, func(v *vendorSite) {
+		v.raiseStorm(1)
+		v.wantIncidents("before", time.Minute, 1, 1)
+		v.consoles[0].SetFaults(scomtest.Faults{Path: scomtest.OpenAlertsPath, Latency: 45 * time.Second})
+		v.crashAndStart("primary")
+		v.pass(10 * time.Second)
+		if phase := v.status("primary").Pipelines[0].Phase; phase != pipeline.PhaseReconciling {
+			t.Fatalf("the pipeline is %s", phase)
+		}
+		v.group.Raise(deadServer(1))
+		v.wantIncidents("during the list", 2*time.Second, 2, 2)
+	})
+}
+
+func TestTheAlertsThatWaitForADestinationAreCountedAndListed(t *testing.T) {
+	inWorld(t, site{}, func(w *world) {
+		w.pass(time.Minute)
+		w.lams[0].SetFaults(publishertest.Faults{Status: 503})
+		w.raise(1)
+		w.pass(time.Minute)
+		last := w.raise(300)[299]
+		for _, when := range []string{"during the outage", "after a restart"} {
+			w.pass(2 * time.Minute)
+			if flow := w.status("primary").Pipelines[0].Flow; flow.Waiting != 301 || flow.MoreWaiting {
+				t.Errorf("%s: %d wait, or more: %t; want exactly 301", when, flow.Waiting, flow.MoreWaiting)
+			}
+			got, err := w.operator("primary").Trace(w.t.Context(), v1.TraceQuery{What: v1.TracedWaiting})
+			if err != nil || len(got.Alerts)+got.More < 300 {
+				t.Errorf("%s: %d and %d more are listed (%q), error %v", when, len(got.Alerts), got.More, got.Summary, err)
+			}
+			if found := w.trace("primary", last).Alerts; len(found) != 1 || found[0].Fate != v1.TracedWaiting {
+				t.Errorf("%s: the last alert is traced as %+v", when, found)
+			}
+			w.stop("primary")
+			w.start("primary")
+		}
+		w.lams[0].SetFaults(publishertest.Faults{})
+		w.awaitDelivered(2 * time.Minute)
+		w.pass(5 * time.Second)
+		if flow := w.status("primary").Pipelines[0].Flow; flow.Waiting != 0 {
+			t.Errorf("afterwards %d wait", flow.Waiting)
+		}
 	})
 }
