@@ -184,7 +184,7 @@ func (f *Feed) takeRows(item *Rows) *Rows {
 		f.firstFrom = item.Window.Progress().FirstLookbackFrom
 	} else if earliest := f.EarliestRead(); item.Plan.Query.From < earliest {
 		item = item.without(func(r *Row) bool {
-			return r.undecodable == nil && alert.MillisOf(r.lastModified) < earliest.Add(-window.Resolution)
+			return !r.isUndecodable() && r.LastModified < earliest.Add(-window.Resolution)
 		})
 	}
 	f.noteOvertaking(item.Rows)

@@ -83,8 +83,8 @@ func (f *Feed) nextOfPass() Item {
 		retry.Wake(f.mirror.passes.drained)
 		if len(s.overtaking) > 0 {
 			return item.without(func(r *Row) bool {
-				v, isOvertaken := s.overtaking[r.id]
-				return isOvertaken && v != r.version()
+				v, isOvertaken := s.overtaking[r.ID]
+				return isOvertaken && v != r.Version
 			})
 		}
 	}
@@ -102,6 +102,6 @@ func (f *Feed) noteOvertaking(rows []*Row) {
 		return
 	}
 	for _, r := range rows {
-		f.sweep.overtaking[r.id] = r.version()
+		f.sweep.overtaking[r.ID] = r.Version
 	}
 }

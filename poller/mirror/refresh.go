@@ -58,8 +58,8 @@ func (f *Feed) passOnPoll(polled map[alert.ID]*Row, meanwhile func(Item)) {
 
 	if rows, ok := item.(*Rows); ok {
 		for _, r := range rows.Rows {
-			if _, isRequested := polled[r.id]; isRequested {
-				polled[r.id] = r
+			if _, isRequested := polled[r.ID]; isRequested {
+				polled[r.ID] = r
 			}
 		}
 	}
@@ -71,7 +71,7 @@ func (f *Feed) passOnPoll(polled map[alert.ID]*Row, meanwhile func(Item)) {
 func (f *Feed) takeRefreshed(rows []*Row, polled map[alert.ID]*Row) []*Row {
 	rows = slices.Clone(rows)
 	for i, r := range rows {
-		if other := polled[r.id]; other != nil && other.version() != r.version() {
+		if other := polled[r.ID]; other != nil && other.Version != r.Version {
 			rows[i] = other
 		}
 	}
@@ -93,7 +93,7 @@ func (m *Mirror) startRefresh(ctx context.Context, f *Feed, q alert.Query) <-cha
 // refresh sends the query, and charges it to its owner.
 func (m *Mirror) refresh(ctx context.Context, owner any, q alert.Query) (refreshed Refreshed, err error) {
 	// A console that ignores the condition returns all its alerts.
-	isUnasked := func(r *Row) bool { return !r.id.IsZero() && !slices.Contains(q.IDs, r.id) }
+	isUnasked := func(r *Row) bool { return !r.ID.IsZero() && !slices.Contains(q.IDs, r.ID) }
 	res, err := m.query(ctx, request{Query: q, publish: func(rows []*Row, _ int) {
 		refreshed.Rows = append(refreshed.Rows, slices.DeleteFunc(rows, isUnasked)...)
 	}})

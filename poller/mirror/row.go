@@ -9,26 +9,27 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// Row is one row of a response, in half the memory of an alert.Alert. It never changes, so all feeds
-// and the Store share it.
+// Row is one row of a response, in a third of the memory of an alert.Alert. It never changes, so all
+// feeds and the Store share it.
 type Row struct {
-	id                                    alert.ID
-	lastModified, timeAdded, timeResolved time.Time
-	repeatCount                           int64
-	state                                 uint8
-	severity                              alert.Severity
-	priority                              alert.Priority
-	isMonitorAlert, inMaintenance         bool
-	noComputerList                        bool
+	alert.Version
+	severity                      alert.Severity
+	priority                      alert.Priority
+	isMonitorAlert, inMaintenance bool
+	noComputerList                bool
 
-	texts       string // the fields of textsOf, each after its length
-	checksum    uint64
-	logEntry    *alert.LogEntry
-	undecodable *alert.Row // if it is set, only the ID is too
+	packed   string // the repeat count, timesOf and textsOf
+	checksum uint64
+	rare     *rareFields // nil for an ordinary alert
 }
 
-// rowOverhead is about how many bytes a Row takes without its texts, with its place in the Store.
-const rowOverhead = 220
+type rareFields struct {
+	logEntry    *alert.LogEntry
+	undecodable *alert.Row // if it is set, the Row has only an ID
+}
+
+// rowOverhead is about how many bytes a Row takes beside Row.packed, with its place in the Store.
+const rowOverhead = 150
 
 var checksumSeed = maphash.MakeSeed()
 
@@ -45,36 +46,49 @@ func textsOf(a *alert.Alert) [31]*string {
 	}
 }
 
+func timesOf(a *alert.Alert) [3]*time.Time {
+	return [...]*time.Time{&a.LastModified, &a.TimeAdded, &a.TimeResolved}
+}
+
 // packer makes Rows, and reuses its buffer.
 type packer struct{ buf []byte }
 
 func (p *packer) pack(row alert.Row) *Row {
 	a := row.Alert
 	if a == nil {
-		return &Row{id: row.ID, undecodable: &alert.Row{ID: row.ID, Raw: slices.Clone(row.Raw), Err: row.Err}}
+		return &Row{ID: row.ID, rare: &rareFields{undecodable: &alert.Row{ID: row.ID, Raw: slices.Clone(row.Raw), Err: row.Err}}}
 	}
 
-	p.buf = p.buf[:0]
-	for _, text := range textsOf(a) {
-		p.buf = binary.AppendUvarint(p.buf, uint64(len(*text)))
+	p.buf = binary.AppendVarint(p.buf[:0], a.RepeatCount)
+	for _, t := range timesOf(a) {
+		p.buf = binary.AppendVarint(p.buf, t.Unix())
+		p.buf = binary.AppendVarint(p.buf, int64(t.Nanosecond()))
+	}
+	// A text follows its length. Several fields often name the same host or object, so a negative number
+	// refers to an earlier field instead.
+	texts := textsOf(a)
+	for i, text := range texts {
+		if *text != "" {
+			if same := slices.IndexFunc(texts[:i], func(earlier *string) bool { return *earlier == *text }); same >= 0 {
+				p.buf = binary.AppendVarint(p.buf, int64(same-i))
+				continue
+			}
+		}
+		p.buf = binary.AppendVarint(p.buf, int64(len(*text)))
 		p.buf = append(p.buf, *text...)
 	}
+
 	r := &Row{
-		id:             a.ID,
-		lastModified:   a.LastModified,
-		timeAdded:      a.TimeAdded,
-		timeResolved:   a.TimeResolved,
-		repeatCount:    a.RepeatCount,
-		state:          a.ResolutionState,
+		Version:        a.Version(),
 		severity:       a.Severity,
 		priority:       a.Priority,
 		isMonitorAlert: a.IsMonitorAlert,
 		inMaintenance:  a.InMaintenance,
 		noComputerList: a.NoComputerList,
-		texts:          string(p.buf),
+		packed:         string(p.buf),
 	}
 	if a.LogEntry != nil {
-		r.logEntry = new(*a.LogEntry)
+		r.rare = &rareFields{logEntry: new(*a.LogEntry)}
 	}
 	if !a.Closed() {
 		r.checksum = maphash.Comparable(checksumSeed, *r)
@@ -85,47 +99,54 @@ func (p *packer) pack(row alert.Row) *Row {
 // Unpack returns the row as its Source has returned it. The result's Alert is into, unless the row
 // is undecodable.
 func (r *Row) Unpack(into *alert.Alert) alert.Row {
-	if r.undecodable != nil {
-		return *r.undecodable
+	if r.isUndecodable() {
+		return *r.rare.undecodable
 	}
+	rest := r.packed
+	nextNumber := func() int64 {
+		n, width := binary.Varint([]byte(rest)) // the conversion does not copy
+		rest = rest[width:]
+		return n
+	}
+
 	*into = alert.Alert{
-		ID:              r.id,
-		LastModified:    r.lastModified,
-		TimeAdded:       r.timeAdded,
-		TimeResolved:    r.timeResolved,
-		RepeatCount:     r.repeatCount,
-		ResolutionState: r.state,
+		ID:              r.ID,
+		ResolutionState: r.State,
+		RepeatCount:     nextNumber(),
 		Severity:        r.severity,
 		Priority:        r.priority,
 		IsMonitorAlert:  r.isMonitorAlert,
 		InMaintenance:   r.inMaintenance,
 		NoComputerList:  r.noComputerList,
-		LogEntry:        r.logEntry,
 	}
-	rest := r.texts
-	for _, text := range textsOf(into) {
-		length, width := binary.Uvarint([]byte(rest)) // the conversion does not copy
-		rest = rest[width:]
-		*text = rest[:length]
-		rest = rest[length:]
+	if r.rare != nil {
+		into.LogEntry = r.rare.logEntry
 	}
-	return alert.Row{Alert: into, ID: r.id, Checksum: r.checksum}
+	for _, t := range timesOf(into) {
+		seconds := nextNumber()
+		*t = time.Unix(seconds, nextNumber()).UTC()
+	}
+	texts := textsOf(into)
+	for i, text := range texts {
+		if n := int(nextNumber()); n < 0 {
+			*text = *texts[i+n]
+		} else if n > 0 {
+			*text = rest[:n]
+			rest = rest[n:]
+		}
+	}
+	return alert.Row{Alert: into, ID: r.ID, Checksum: r.checksum}
 }
 
-// ID returns the ID of the alert, or zero if it cannot be decoded.
-func (r *Row) ID() alert.ID { return r.id }
-
-func (r *Row) version() alert.Version {
-	return alert.Version{ID: r.id, LastModified: alert.MillisOf(r.lastModified), State: r.state}
-}
+func (r *Row) isUndecodable() bool { return r.rare != nil && r.rare.undecodable != nil }
 
 // size returns about how many bytes the row takes.
 func (r *Row) size() int {
 	switch {
-	case r.undecodable != nil:
-		return rowOverhead + len(r.undecodable.Raw)
-	case r.logEntry != nil:
-		return rowOverhead + len(r.texts) + len(r.logEntry.Data)
+	case r.rare == nil:
+		return rowOverhead + len(r.packed)
+	case r.isUndecodable():
+		return rowOverhead + len(r.rare.undecodable.Raw)
 	}
-	return rowOverhead + len(r.texts)
+	return rowOverhead + len(r.packed) + len(r.rare.logEntry.Data)
 }

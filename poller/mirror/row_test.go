@@ -44,6 +44,9 @@ func TestARowKeepsEveryFieldThatASourceSets(t *testing.T) {
 		}
 	}
 
+	want.Source = want.ObjectDisplayName
+	want.Owner = ""
+
 	row := new(packer).pack(alert.Row{Alert: &want, ID: want.ID})
 	got := row.Unpack(&alert.Alert{Route: "of the previous row"})
 	if !reflect.DeepEqual(*got.Alert, want) || got.ID != want.ID {

@@ -10,7 +10,7 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// DefaultStoreBytes limits a Store to about 50,000 alerts.
+// DefaultStoreBytes limits a Store to between 40,000 and 90,000 alerts, by the length of their texts.
 const DefaultStoreBytes = 40 << 20
 
 // missingRowAge is how long the Store keeps an alert that passes do not list, and that no poll has
@@ -147,20 +147,20 @@ func (s *Store) put(rows []*Row, query queryNumber) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range rows {
-		i, isStored := s.index[r.id]
-		isOutdated := s.closed[r.id] > query || isStored && s.slots[i].query > query
-		if r.undecodable != nil || isOutdated {
+		i, isStored := s.index[r.ID]
+		isOutdated := s.closed[r.ID] > query || isStored && s.slots[i].query > query
+		if r.isUndecodable() || isOutdated {
 			continue
 		}
 
-		delete(s.missing, r.id)
+		delete(s.missing, r.ID)
 		switch {
-		case r.state == alert.StateClosed:
+		case r.State == alert.StateClosed:
 			if isStored {
 				s.remove(i)
 			}
 			if s.isOvertaking(query) {
-				s.closed[r.id] = query
+				s.closed[r.ID] = query
 			}
 		case isStored && s.slots[i].row.checksum == r.checksum:
 			s.slots[i].query = query
@@ -174,7 +174,7 @@ func (s *Store) put(rows []*Row, query queryNumber) {
 // and displaces others.
 func (s *Store) set(next slot) {
 	r := next.row
-	i, isStored := s.index[r.id]
+	i, isStored := s.index[r.ID]
 	switch {
 	case isStored:
 		s.bytes -= s.slots[i].row.size()
@@ -185,7 +185,7 @@ func (s *Store) set(next slot) {
 		i = int32(len(s.slots))
 		s.slots = append(s.slots, slot{})
 	}
-	s.index[r.id] = i
+	s.index[r.ID] = i
 	s.slots[i] = next
 	s.bytes += r.size()
 	if r.severity != alert.Error {
@@ -218,8 +218,8 @@ func (s *Store) displaceOne() bool {
 func (s *Store) remove(i int32) {
 	r := s.slots[i].row
 	s.bytes -= r.size()
-	delete(s.index, r.id)
-	delete(s.missing, r.id)
+	delete(s.index, r.ID)
+	delete(s.missing, r.ID)
 	s.slots[i] = slot{}
 	s.free = append(s.free, i)
 }
@@ -242,11 +242,11 @@ func (s *Store) finishPass(first queryNumber) {
 		if stored.row == nil || stored.query >= first {
 			continue
 		}
-		switch since, wasMissing := missedBefore[stored.row.id]; {
+		switch since, wasMissing := missedBefore[stored.row.ID]; {
 		case !wasMissing:
-			s.missing[stored.row.id] = time.Now()
+			s.missing[stored.row.ID] = time.Now()
 		case time.Since(since) < missingRowAge:
-			s.missing[stored.row.id] = since
+			s.missing[stored.row.ID] = since
 		default:
 			s.remove(int32(i))
 		}

@@ -149,7 +149,7 @@ func (r *reader) queryByID(ctx context.Context, q idQuery) (result idResult, err
 	}
 	result = idResult{isDecodable: make(map[alert.ID]bool, len(q.ids)), pause: refreshed.Pause}
 	for _, packed := range refreshed.Rows {
-		result.isDecodable[packed.ID()] = packed.Unpack(&r.unpacked).Err == nil
+		result.isDecodable[packed.ID] = packed.Unpack(&r.unpacked).Err == nil
 	}
 
 	r.beginQuery(query)

@@ -71,7 +71,7 @@ func (r *reader) countWaiting(rows []*mirror.Row) {
 		if a := packed.Unpack(&r.unpacked).Alert; a != nil && r.wouldSend(a) {
 			r.pipeline.live.waiting.put(packed)
 		} else {
-			r.pipeline.live.waiting.remove(packed.ID())
+			r.pipeline.live.waiting.remove(packed.ID)
 		}
 	}
 }

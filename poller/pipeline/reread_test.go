@@ -212,7 +212,8 @@ func TestAnOwedReconcileSurvivesRestarts(t *testing.T) {
 			r.scom.setAt(0, alert.StateClosed, r.scom.now().Add(-47*time.Hour), 0)
 		},
 		"send --open": func(r *rig) {
-			if n, err := New(r.cfg, Deps{Mirror: idleMirror(), Ledger: r.state.ledger()}).ResendOpen(r.t.Context(), func(alert.ID) bool { return true }); n != 1 || err != nil {
+			idle := New(r.cfg, Deps{Mirror: idleMirror(), Ledger: r.state.ledger()})
+			if n, err := idle.ResendOpen(r.t.Context(), func(alert.ID) bool { return true }); n != 1 || err != nil {
 				r.t.Errorf("SendOpen: %d, %v", n, err)
 			}
 		},

@@ -68,7 +68,7 @@ func (w *waitingRows) put(row *mirror.Row) {
 	if w.byAlert == nil {
 		w.byAlert = map[alert.ID]*mirror.Row{}
 	}
-	switch id := row.ID(); {
+	switch id := row.ID; {
 	case len(w.byAlert) < maxListedRows || w.byAlert[id] != nil:
 		w.byAlert[id] = row
 	case len(w.byAlert) < maxCountedRows:

@@ -76,7 +76,7 @@ func (s *site) copyOf(d data) data {
 // Limits for the cache of open alerts.
 const (
 	noRow   = 1
-	tenRows = 6000
+	tenRows = 4000
 )
 
 // start runs a node with the newest settings as its file, as the manual asks of a backup.
