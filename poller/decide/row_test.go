@@ -69,3 +69,27 @@ func TestASeverityFromEarlierSettingsShowsNoRise(t *testing.T) {
 		t.Errorf("got %+v, want an echo that is not sent", got)
 	}
 }
+
+func TestAfterALossOfDataOnlyAMonitorsCriticalAlertIsSentAlthoughItIsOlder(t *testing.T) {
+	for name, c := range map[string]struct {
+		alert  alert.Alert
+		isLost bool
+		want   Action
+	}{
+		"a Critical monitor":  {alert.Alert{IsMonitorAlert: true, Severity: alert.Error}, true, Send},
+		"an ordinary start":   {alert.Alert{IsMonitorAlert: true, Severity: alert.Error}, false, Skipped},
+		"a monitor's warning": {alert.Alert{IsMonitorAlert: true, Severity: alert.Warning}, true, Skipped},
+		"a rule":              {alert.Alert{Severity: alert.Error}, true, Skipped},
+		"Acknowledged":        {alert.Alert{IsMonitorAlert: true, Severity: alert.Error, ResolutionState: alert.StateAcknowledged}, true, Skipped},
+	} {
+		c.alert.TimeAdded = raised.Time()
+		c.alert.LastModified = raised.Time()
+		times := &Times{QueryStart: raised.Add(time.Hour), Floor: raised.Add(time.Hour)}
+		for _, audience := range []Audience{Programs, Pager, Chat, Tickets} {
+			p := &Policy{LifeCycle: LifeCycle{Audience: audience}, Filter: filters["none"], FollowsDataLoss: c.isLost}
+			if got, _ := p.Decide(&c.alert, Known{}, times); got.Action != c.want {
+				t.Errorf("%s, audience %d: got action %d, want %d", name, audience, got.Action, c.want)
+			}
+		}
+	}
+}

@@ -34,6 +34,7 @@ func NewForecast(cfg Config, encoder Encoder, progress Ledger, mutes Mutes) *For
 		pos.Floor = start
 	}
 	f := &Forecast{policy: cfg.Policy(encoder), entry: progress.Entry}
+	f.policy.FollowsDataLoss = progress.Flags().Restored
 	limits := summary.Config{Limit: cfg.SummariseAfter, Policy: &f.policy, Route: encoder.Route}
 	f.summaries = summary.NewTracker(limits, progress.Flags().Summaries)
 	f.times = decide.Times{
