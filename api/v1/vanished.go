@@ -10,6 +10,6 @@ type Vanished struct {
 	// because the setting FirstStart is "now". The request also confirms that these stay unsent.
 	// Both counts are sums over the destinations.
 	Skipped int `json:"skipped,omitempty"`
-	// DataLoss is set if the request has ended the report that a single node had lost its data.
+	// DataLoss is set if the request has ended the report of a loss of data.
 	DataLoss bool `json:"dataLoss,omitempty"`
 }

@@ -19,8 +19,8 @@ alerts is not used at all, since it may belong to another management group. If t
 SCOM, confirm it. That covers the alerts that the last reconcile found missing. If a restart interrupts their closes,
 the status asks again.
 
-After a cluster was rebuilt from a backup, its status is degraded while a pager or chat has skipped open alerts. The
-same command accepts that they are not sent. It also ends a single node's report that its data was lost.`,
+After a loss of data, pagers and chats get the Critical alerts of open monitors again, and skip the other open alerts.
+The same command accepts that these are not sent, and ends the status's report and the alarm about the loss.`,
 	}
 	cmd.AddCommand(newReconcileConfirmCommand())
 	return cmd

@@ -27,12 +27,10 @@ type Flags struct {
 	// confirmation, or are confirmed but not closed yet. Their IDs are not stored, so the next
 	// pipeline needs a new confirmation.
 	Vanished int
-	// Restored is set if the cluster was rebuilt from a backup, and alerts that were already open
-	// were not sent because the setting FirstStart is "now". It is cleared when no such alert is
-	// left, or an operator accepts that they are not sent.
+	// Restored is set if the destination has started with FirstStart "now" after a known loss of
+	// data. It is cleared when an operator confirms the loss.
 	Restored bool
-	// Skipped counts the alerts that were skipped after a restore, and is stored only with
-	// Restored. It is 0 until they have been counted.
+	// Skipped is only used by nodes of an earlier release, which count the skipped alerts in it.
 	Skipped int
 	// SelectionChecksum is the checksum of the Filter, Groups and Computers with which the pipeline
 	// last started, or 0 if it had none of them.

@@ -75,6 +75,7 @@ func runSeed(t *testing.T, seed uint64, byPack bool) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, seed)
 		s.allForms = seed%2 == 0
+		s.hasRandomFilters = true
 		c := s.drawSettings()
 		if byPack {
 			s.drawPacks(c.destinations)

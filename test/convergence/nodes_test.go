@@ -130,7 +130,7 @@ func (s *site) kill(n *node) {
 func (s *site) leader() (*node, v1.Status) {
 	for _, n := range s.nodes {
 		if status, err := n.api.Status(s.t.Context()); err == nil && status.Leader == n.id && n.id != "witness" {
-			return n, status
+			return n, s.withoutGap(status)
 		}
 	}
 	return nil, v1.Status{}

@@ -75,6 +75,8 @@ type site struct {
 	okSince    time.Time      // the first of the last looks that all found the status OK; zero: the last one did not
 
 	listsMended time.Time // when the queries for computers or watchers last began to work again
+
+	hasRandomFilters bool
 }
 
 type appointment struct {

@@ -13,7 +13,9 @@ func TestANodeFromABackupAsksAboutSkippedAlerts_Slow(t *testing.T) {
 	d := deskAt(t, p.Procs[0])
 	d.Start()
 	d.awaitReport("")
-	rig.RaiseTypical(p.Group, 5)
+	for range 5 { // of rules, because the alerts of monitors are sent again
+		p.Group.Raise(rig.NewAlert("Backup failed"))
+	}
 	p.AwaitAllDelivered(time.Minute)
 	p.WriteFile(p.Path("passphrase"), "correct horse battery")
 	d.types("backup "+p.Path("n1.backup")+" --passphrase-file "+p.Path("passphrase"), 0)

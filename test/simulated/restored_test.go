@@ -9,6 +9,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording/wordingtest"
+	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/memdisk"
 	"scomconnector/test/rig"
 	"scomconnector/test/testmain"
@@ -20,80 +21,76 @@ func (v *vendorSite) fromBackup(id string) {
 	rig.WriteSecret(v.t, v.folder(id), settings.RestoredFileName, "")
 }
 
-// afterLoss runs f in a cluster that was rebuilt from backups, after three errors were raised while it was down.
-func afterLoss(t *testing.T, s site, f func(v *vendorSite, ids []string)) {
+// afterLoss runs f in a cluster that was rebuilt from backups, after three rules and a monitor have
+// raised errors while it was down.
+func afterLoss(t *testing.T, s site, f func(v *vendorSite)) {
 	withRecipe(t, printedRecipe(t, "pagerduty"), s, func(v *vendorSite) {
 		for _, id := range v.members {
 			v.stop(id)
 			v.fromBackup(id)
 		}
-		ids := v.raise(3)
+		for _, name := range []string{"Backup failed", "Job failed", "Logon failed"} {
+			v.group.Raise(scomtest.Alert{Name: name, Severity: scomtest.Error})
+		}
+		v.raise(1)
 		v.pass(10 * time.Minute)
 		for _, id := range v.members {
 			v.start(id)
 		}
 		v.wantFinding("after the restore", alert.CauseSkippedAfterLoss)
-		v.sees("the restore", "")
-		f(v, ids)
+		v.sees("the restore", "triggered triggered")
+		v.expectPagerAlarms("after the restore", "data-lost", "trigger")
+		f(v)
 	})
 }
 
-func TestSkippedAlertsAfterARestoreAreAFindingUntilTheyAreAccepted_Slow(t *testing.T) {
+func TestARestoreIsAFindingAndAnAlarmUntilItIsConfirmed_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
-	afterLoss(t, site{nodes: 3, node: fewHeartbeats()}, func(v *vendorSite, _ []string) {
+	afterLoss(t, site{nodes: 3, node: fewHeartbeats()}, func(v *vendorSite) {
 		if _, err := v.maintain("primary", "primary", "enter", true); err != nil {
 			v.t.Fatal(err)
 		}
-		v.pass(10 * time.Second) // before the new leader's first reconcile
+		v.pass(10 * time.Second)
 		for _, id := range v.members {
 			if got := v.status(id).Verdict; got.Level != v1.Degraded ||
 				!wordingtest.HasExplanation(got.Text, alert.CauseSkippedAfterLoss) || !strings.Contains(got.Text, " 3 ") {
 				t.Errorf("%s after a failover: got %s: %s; want the 3 skipped alerts", id, got.Level, got.Text)
 			}
 		}
-		if got, err := v.operator("secondary").Confirm(v.t.Context()); err != nil || got != (v1.Vanished{Skipped: 3}) {
+		if got, err := v.operator("secondary").Confirm(v.t.Context()); err != nil || got != (v1.Vanished{Skipped: 3, DataLoss: true}) {
 			t.Errorf("got %+v, %v; want 3 skipped alerts accepted", got, err)
 		}
 		v.wantFinding("after the confirmation", "")
 		v.crashAndStart("secondary")
 		v.wantFinding("after a restart", "")
-		v.sees("the confirmation", "")
+		v.expectPagerAlarms("in the end", "data-lost", "trigger", "resolve")
+		if got := len(v.pager.Incidents()); got != 2 {
+			t.Errorf("got %d incidents, want those of the monitor and the alarm", got)
+		}
 	})
 }
 
-func TestSkippedAlertsAfterARestoreAreNoFindingOnceNoneIsLeft(t *testing.T) {
+func TestTheAlertsThatARestoreHasSkippedCanBeSent(t *testing.T) {
 	testmain.SkipUnlessReal(t)
-	const paged = "triggered triggered triggered"
-	for name, end := range map[string]func(v *vendorSite, ids []string){
-		"closed": func(v *vendorSite, ids []string) {
-			v.group.SetState(ids[0], 255, onCall)
-			v.crashAndStart("primary")
-			v.wantFinding("with two left", alert.CauseSkippedAfterLoss)
-			v.group.SetState(ids[1], 255, onCall)
-			v.group.SetState(ids[2], 255, onCall)
-		},
-		"FirstStart": func(v *vendorSite, _ []string) {
-			v.change("primary", `"Type":`, `"FirstStart":"open","Type":`)
-			v.sees("the change", paged)
-		},
-		"rewind": func(v *vendorSite, _ []string) {
+	for name, send := range map[string]func(v *vendorSite){
+		"FirstStart": func(v *vendorSite) { v.change("primary", `"Type":`, `"FirstStart":"open","Type":`) },
+		"rewind": func(v *vendorSite) {
 			if _, err := v.operator("primary").Rewind(v.t.Context(), v1.RewindOrder{Pipeline: "alerts/pagerduty", To: time.Now().Add(-time.Hour)}); err != nil {
 				v.t.Fatal(err)
 			}
-			v.sees("the rewind", paged)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			afterLoss(t, site{}, func(v *vendorSite, ids []string) {
-				end(v, ids)
-				v.wantFinding("in the end", "")
+			afterLoss(t, site{}, func(v *vendorSite) {
+				send(v)
+				v.sees("the request", "triggered triggered triggered triggered triggered")
 			})
 		})
 	}
 }
 
 func TestAPagerThatIsAddedAfterARestoreSkipsWithoutAFinding(t *testing.T) {
-	afterLoss(t, site{}, func(v *vendorSite, _ []string) {
+	afterLoss(t, site{}, func(v *vendorSite) {
 		v.change("primary", `"Name":"pagerduty"`, `"Name":"another"`, "file:pagerduty-key", "plain:"+strings.Repeat("a", 32))
 		v.wantFinding("with a new pager", "")
 	})

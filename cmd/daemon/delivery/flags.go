@@ -66,7 +66,7 @@ func (s *supervisor) updateFlags(ctx context.Context) {
 			f.Consoles = s.clientSet.scom.Admissions(f.Consoles)
 		})
 		// A merge of two nodes' states may have added alerts that went to another receiver.
-		if err := cmp.Or(err, s.storeSkippedCount(ctx, w), s.resendAfterMove(ctx, w)); err != nil { // the next call retries
+		if err := cmp.Or(err, s.resendAfterMove(ctx, w)); err != nil { // the next call retries
 			s.Log.Debug("a flag was not recorded", "error", err)
 		}
 	}
@@ -98,36 +98,22 @@ func (s *supervisor) flagRestored(ctx context.Context, clients *clientSet, spec 
 	return s.setFlags(ctx, s.term.Propose, spec.name, func(f *ledger.Flags) { f.Restored = true })
 }
 
-// storeSkippedCount commits how many open alerts a pipeline has skipped after a restore from a
-// backup. The pipeline's count is incomplete at first. So nothing is stored until the pipeline has
-// finished its first reconcile (the periodic check of all open alerts), and has looked up the rules
-// of those alerts.
-func (s *supervisor) storeSkippedCount(ctx context.Context, w *worker) error {
-	s.skippedMu.Lock()
-	defer s.skippedMu.Unlock()
-	if !s.flags(w.name).Restored || !w.recorder.HasReconciled() || len(w.pipeline.Status().Lookups.Waiting) > 0 {
-		return nil
-	}
-	return s.setFlags(ctx, s.term.Propose, w.name, func(f *ledger.Flags) {
-		f.Skipped = w.pipeline.Status().Skipped
-		f.Restored = f.Skipped > 0
-	})
-}
-
-// AcceptSkipped commits an operator's decision that the alerts which were skipped after a restore
-// from a backup need not be sent. It returns their number, summed over the destinations. It leaves
-// out a pipeline that has not counted any skipped alerts yet.
-func (r *Runner) AcceptSkipped(ctx context.Context) (accepted int, err error) {
-	r.skippedMu.Lock()
-	defer r.skippedMu.Unlock()
-	running, _ := r.Statuses()
-	for _, s := range running {
-		if flags := r.flags(s.Name); flags.Restored && max(flags.Skipped, s.Skipped) > 0 {
-			if err := r.setFlags(ctx, r.Cluster.Propose, s.Name, func(f *ledger.Flags) { f.Restored = false }); err != nil {
-				return accepted, err
-			}
-			accepted += max(flags.Skipped, s.Skipped)
+// ConfirmRestore commits that an operator knows of the loss of data, and that the alerts which are
+// still skipped need not be sent. It returns their number, summed over the destinations, and whether
+// there was anything to confirm. It leaves out a pipeline that has yet to read the open alerts.
+func (r *Runner) ConfirmRestore(ctx context.Context) (skipped int, confirmed bool, err error) {
+	r.mu.Lock()
+	running := r.pipelines
+	r.mu.Unlock()
+	for _, w := range running {
+		if !r.flags(w.name).Restored || !w.recorder.HasReconciled() {
+			continue
 		}
+		if err := r.setFlags(ctx, r.Cluster.Propose, w.name, func(f *ledger.Flags) { f.Restored = false }); err != nil {
+			return skipped, confirmed, err
+		}
+		skipped += w.pipeline.Status().Skipped
+		confirmed = true
 	}
-	return accepted, nil
+	return skipped, confirmed, nil
 }

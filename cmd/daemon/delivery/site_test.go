@@ -100,7 +100,8 @@ func newSite(t *testing.T, more string) *site {
 	node := &settings.Node{NodeID: "primary", Role: cluster.Primary, AdvertiseUrl: "http://primary:8085"}
 	log, reg := hclog.NewNullLogger(), prometheus.NewRegistry()
 	s.Runner = New(Config{
-		Node: node, Cluster: s.cluster, Settings: settings.NewCurrent(s.cluster.state, "", func(*settings.Cluster) {}),
+		DataLostAt: func() time.Time { return time.Time{} },
+		Node:       node, Cluster: s.cluster, Settings: settings.NewCurrent(s.cluster.state, "", func(*settings.Cluster) {}),
 		Recorder: trace.New(trace.Config{Node: node, Cluster: s.cluster, Peers: rpc.New(s.cluster, "primary", "test"), Log: log}),
 		Health:   health.New(time.Now()), Alarms: func([]string) []alarms.Alarm { return nil }, Dial: wire.Dialer("primary"),
 		Log: log, ChangeLog: hclog.New(&hclog.LoggerOptions{Output: &s.changes}), Registry: reg, PublisherMetrics: publisher.NewMetrics(reg),

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"scomconnector/cluster"
@@ -35,6 +36,11 @@ func (r *Runner) Lead(ctx context.Context, term cluster.Term) error {
 	defer r.setBlocker(health.PipelineBlocker{})
 	defer r.pauseSCOMProbes()
 	defer s.abort()
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	watchCtx, stopWatching := context.WithCancel(ctx)
+	defer stopWatching()
+	watcher.Go(func() { r.watchUntold(watchCtx) })
 	tick := time.NewTicker(secretsRereadInterval)
 	defer tick.Stop()
 

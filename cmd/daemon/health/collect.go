@@ -49,6 +49,7 @@ func (m *Monitor) collectFindings(s *v1.Status, in verdictInput) []finding {
 	out = append(out, maintenanceFindings(in.View)...)
 	out = append(out, in.editedFileFindings()...)
 	out = append(out, linkFindings(s, in.View)...)
+	out = append(out, in.Untold.findings()...) // late, because it may last for days, and has its alarm
 	if loss := in.View.Loss; loss.Text != "" { // last, so that it hides no current fault; it is also a warning
 		f := finding{Key: Key{Cause: alert.CauseStateLost}, level: v1.Degraded, loggedElsewhere: true} // the cluster logs it
 		out = append(out, f.withWording(wording.Facts{Detail: human.Sentence(loss.Text), Advice: loss.Remedy}))

@@ -56,6 +56,7 @@ type Snapshot struct {
 	Writeback       writeback.Status
 	SyncBacks       []syncback.Status
 	PipelineBlocker PipelineBlocker
+	Untold          Untold
 	Failback        failover.FailbackStatus
 
 	SecretMismatches   map[string]failover.SecretMismatch // by standby

@@ -84,7 +84,7 @@ func (a *Actions) ConfirmVanished(ctx context.Context) (v1.Vanished, error) {
 		return v1.Vanished{}, fmt.Errorf("%w; %s is the leader", api.ErrNotLeader, cmp.Or(a.View().Leader, "nobody"))
 	}
 
-	skipped, err := a.delivery.AcceptSkipped(ctx)
+	skipped, wasRestored, err := a.delivery.ConfirmRestore(ctx)
 	if err != nil {
 		return v1.Vanished{}, proposalError(state.Result{}, err)
 	}
@@ -98,5 +98,5 @@ func (a *Actions) ConfirmVanished(ctx context.Context) (v1.Vanished, error) {
 		vanished += p.Status().Vanished
 		p.ConfirmVanished()
 	}
-	return v1.Vanished{Vanished: vanished, Skipped: skipped, DataLoss: dataLoss}, nil
+	return v1.Vanished{Vanished: vanished, Skipped: skipped, DataLoss: dataLoss || wasRestored}, nil
 }

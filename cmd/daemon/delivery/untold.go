@@ -1,0 +1,299 @@
+package delivery
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
+	"scomconnector/poller/kit/lists"
+	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/mirror"
+	"scomconnector/poller/pipeline"
+	"scomconnector/publisher/normalise"
+)
+
+const (
+	// untoldDelay is how long an alert may be untold before it is reported. A pager may need that
+	// long to notice that the alert's object has joined one of its SCOM groups.
+	untoldDelay = 2 * time.Minute
+	// missingAlertDelay is the pause before an alert that a refresh has not returned is tried again.
+	missingAlertDelay = 10 * time.Minute
+	// The pause between two checks is untoldPauseFactor times as long as a check, within these limits.
+	minUntoldPause, maxUntoldPause = 15 * time.Second, 5 * time.Minute
+	untoldPauseFactor              = 200
+	// maxUntoldTitles is how many alerts the finding and the alarm name.
+	maxUntoldTitles = 3
+)
+
+// untoldWatcher finds the open Critical alerts that nobody was told of: their pager has rejected
+// them, or they fall into a gap between the pagers' selections. It lasts one term.
+type untoldWatcher struct {
+	*Runner
+	suspects map[alert.ID]suspect
+	// lastGapAt is when an unselected alert was last reported, or may have been by the previous leader.
+	lastGapAt time.Time
+	// hasConcluded is set once a check has had all the facts.
+	hasConcluded bool
+
+	cfg          *settings.Cluster // from which the fields below derive
+	pagers       []settings.Destination
+	selections   []string
+	hasGaps      bool
+	globalFilter *normalise.Normaliser
+}
+
+// suspect is an alert whose last definite fate was FateUnselected or FateRejected.
+type suspect struct {
+	title       string
+	raisedAt    time.Time
+	rejectedBy  []string  // pipelines
+	dueAt       time.Time // when it is reported
+	isPending   bool      // a pager has yet to decide, or to deliver
+	isConfirmed bool      // a refreshed row has had such a fate too
+}
+
+// pagerFates are the fates at one pager's pipeline.
+type pagerFates struct {
+	*pipeline.Fates
+	name     string
+	hasSwept bool
+}
+
+// watchUntold keeps Runner.untold up to date until ctx ends.
+func (r *Runner) watchUntold(ctx context.Context) {
+	w := &untoldWatcher{Runner: r, suspects: map[alert.ID]suspect{}, lastGapAt: time.Now()}
+	defer r.untold.Store(new(health.Untold))
+	w.publish(false)
+	for pause := minUntoldPause; retry.Sleep(ctx, pause); {
+		pause = min(max(untoldPauseFactor*w.check(ctx), minUntoldPause), maxUntoldPause)
+	}
+}
+
+// check updates the suspects, and publishes the result. It returns how long it has computed.
+func (w *untoldWatcher) check(ctx context.Context) (took time.Duration) {
+	began := time.Now()
+	all := w.allAlerts.Load()
+	if all == nil || w.readSettings() != nil {
+		return 0
+	}
+	pagers, allRun := w.pagerFates()
+	if !allRun {
+		return 0
+	}
+
+	isComplete := w.scan(all, pagers)
+	took = time.Since(began)
+	w.confirm(ctx, all, pagers)
+	w.publish(isComplete && !slices.ContainsFunc(pagers, func(p pagerFates) bool { return !p.hasSwept }))
+	return took
+}
+
+// readSettings updates the fields that derive from the settings.
+func (w *untoldWatcher) readSettings() error {
+	cfg, err := w.Settings.Get()
+	if err != nil || cfg == w.cfg {
+		return err
+	}
+	pagers := cfg.Pagers()
+	selections := lists.Unique(slices.Sorted(slices.Values(lists.Map(pagers, settings.Destination.SelectionText))))
+	if w.cfg != nil && !slices.Equal(selections, w.selections) { // the operator may have closed the gap
+		w.lastGapAt = time.Time{}
+	}
+
+	// Pagers that all select alike, such as the instances of one Alertmanager, count as one.
+	w.hasGaps = len(selections) > 1 && !slices.ContainsFunc(cfg.AlertPipelines(), func(d settings.Destination) bool {
+		return d.IsCatchAll() && (d.Pages() || slices.ContainsFunc(d.Unless, settings.Destination.Pages))
+	})
+	if w.hasGaps {
+		global := normalise.Config{ManagementGroup: w.state.ManagementGroup(), GlobalFilter: pagers[0].GlobalFilter}
+		if w.globalFilter, err = normalise.Compile(global); err != nil || global.ManagementGroup == "" {
+			return cmp.Or(err, errNoGroup)
+		}
+	}
+	w.cfg = cfg
+	w.pagers = pagers
+	w.selections = selections
+	return nil
+}
+
+// pagerFates returns the fates at each pager, if the pipelines of all pagers run.
+func (w *untoldWatcher) pagerFates() (all []pagerFates, allRun bool) {
+	w.mu.Lock()
+	running := w.pipelines
+	w.mu.Unlock()
+	for _, d := range w.pagers {
+		p, found := lists.Find(running, func(p *worker) bool { return p.name == d.Pipeline() })
+		if !found {
+			return nil, false
+		}
+		hasSwept := p.recorder.HasReconciled()
+		all = append(all, pagerFates{Fates: p.pipeline.Fates(hasSwept), name: p.name, hasSwept: hasSwept})
+	}
+	return all, true
+}
+
+// scan judges the cached alerts, and reports whether no untold alert can have escaped it.
+func (w *untoldWatcher) scan(all *mirror.Mirror, pagers []pagerFates) (isComplete bool) {
+	open, coverage := all.OpenAlerts()
+	isComplete = coverage >= mirror.CoversCritical
+	isInherited := w.untold.Load().IsInherited
+	hasRejections := func(p pagerFates) bool { return p.IsRetrying() || len(w.state.ParkedList(p.name)) > 0 }
+	if len(w.suspects) == 0 && !w.hasGaps && !isInherited && !slices.ContainsFunc(pagers, hasRejections) {
+		return isComplete
+	}
+
+	unseen := maps.Clone(w.suspects)
+	mayHideCause := false // the inherited alarm may be about an alert that a pager has yet to reject again
+	for a := range open {
+		delete(unseen, a.ID)
+		if w.judge(a, pagers) == pipeline.FatePending && isInherited {
+			mayHideCause = true
+		}
+	}
+	for id, s := range unseen {
+		if isComplete || !s.isConfirmed {
+			delete(w.suspects, id)
+		}
+	}
+	return isComplete && !mayHideCause
+}
+
+// judge adds, updates or removes the alert's suspect, and returns the alert's fate at the site.
+func (w *untoldWatcher) judge(a *alert.Alert, pagers []pagerFates) pipeline.Fate {
+	s, isSuspect := w.suspects[a.ID]
+	fate, rejectedBy := w.fateOf(a, pagers)
+	switch {
+	case fate == pipeline.FatePending && isSuspect:
+		s.isPending = true
+	case fate == pipeline.FateRejected, fate == pipeline.FateUnselected:
+		s.title = v1.AlertTitle(a.Name, normalise.HostOf(a), a.ID.String())
+		s.raisedAt = a.TimeAdded
+		s.rejectedBy = rejectedBy
+		s.isPending = false
+		// The previous leader has waited already, and the status must not turn green in between.
+		if !isSuspect && !w.untold.Load().IsInherited {
+			s.dueAt = time.Now().Add(untoldDelay)
+		}
+	default:
+		delete(w.suspects, a.ID)
+		return fate
+	}
+	w.suspects[a.ID] = s
+	return fate
+}
+
+// fateOf returns the alert's fate at the site, and the pipelines that have rejected it.
+func (w *untoldWatcher) fateOf(a *alert.Alert, pagers []pagerFates) (fate pipeline.Fate, rejectedBy []string) {
+	if a.Severity != alert.Error || a.InMaintenance || a.Closed() {
+		return pipeline.FateUnneeded, nil
+	}
+	if slices.ContainsFunc(pagers, func(p pagerFates) bool { return p.IsTold(a.ID) }) {
+		return pipeline.FateTold, nil
+	}
+	for _, p := range pagers {
+		own := p.Of(a)
+		fate = max(fate, own)
+		if own == pipeline.FateRejected {
+			rejectedBy = append(rejectedBy, p.name)
+		}
+	}
+	if fate != pipeline.FateUnselected {
+		return fate, rejectedBy
+	}
+
+	a.Workflow = w.currentClientSet().scom.Workflow(a.ID, false)
+	if !w.hasGaps || !w.globalFilter.Wants(a) {
+		return pipeline.FateUnneeded, nil
+	}
+	return fate, nil
+}
+
+// due returns the suspects that have been untold for long enough, newest first.
+func (w *untoldWatcher) due() (ids []alert.ID) {
+	now := time.Now()
+	for id, s := range w.suspects {
+		if s.isConfirmed || !s.isPending && !now.Before(s.dueAt) {
+			ids = append(ids, id)
+		}
+	}
+	slices.SortFunc(ids, func(a, b alert.ID) int {
+		return cmp.Or(w.suspects[b].raisedAt.Compare(w.suspects[a].raisedAt), slices.Compare(a[:], b[:]))
+	})
+	return ids
+}
+
+// confirm reads the newest due suspects from SCOM, once each. The cache shows neither that an object
+// has just entered maintenance mode, nor that an alert was deleted.
+func (w *untoldWatcher) confirm(ctx context.Context, all *mirror.Mirror, pagers []pagerFates) {
+	due := w.due()
+	ids := lists.Filter(due[:min(len(due), alert.MaxQueryIDs)], func(id alert.ID) bool { return !w.suspects[id].isConfirmed })
+	if len(ids) == 0 {
+		return
+	}
+	refreshed, err := all.Refresh(ctx, ids)
+	if err != nil { // the next check tries again
+		return
+	}
+
+	returned := map[alert.ID]*alert.Alert{}
+	var unknownRules []alert.WorkflowRef
+	for _, row := range refreshed.Rows {
+		if a := row.Unpack(new(alert.Alert)).Alert; a != nil {
+			returned[a.ID] = a
+			if w.hasGaps && w.globalFilter.Wants(a) != w.globalFilter.SurelyWants(a) {
+				unknownRules = append(unknownRules, a.WorkflowRef())
+			}
+		}
+	}
+	if len(unknownRules) > 0 { // no pipeline looks up the rule of an alert that it excludes anyway
+		_ = w.currentClientSet().scom.LookUpWorkflows(ctx, unknownRules, false) // as in a pipeline, the alert then passes
+	}
+
+	for _, id := range ids {
+		a := returned[id]
+		if a != nil {
+			w.judge(a, pagers)
+		}
+		if s, isSuspect := w.suspects[id]; isSuspect {
+			s.isConfirmed = a != nil && !s.isPending
+			s.dueAt = time.Now().Add(missingAlertDelay)
+			w.suspects[id] = s
+		}
+	}
+}
+
+// publish stores the result of a check. isConclusive is whether that has had all the facts.
+func (w *untoldWatcher) publish(isConclusive bool) {
+	var untold health.Untold
+	due := w.due()
+	for _, id := range due {
+		s := w.suspects[id]
+		if !s.isConfirmed {
+			continue
+		}
+		untold.Count = len(due)
+		untold.RejectedBy = lists.Unique(append(untold.RejectedBy, s.rejectedBy...))
+		if len(untold.Titles) < maxUntoldTitles {
+			untold.Titles = append(untold.Titles, s.title)
+		}
+		if len(s.rejectedBy) == 0 {
+			untold.HasUnselected = true
+			w.lastGapAt = time.Now()
+		}
+	}
+
+	isConclusive = isConclusive && (untold.Count > 0 || len(due) == 0)
+	w.hasConcluded = w.hasConcluded || isConclusive
+	untold.IsInherited = !w.hasConcluded && slices.ContainsFunc(w.state.ActivePipelines(), health.HasUntoldAlarm)
+	// Alerts keep coming and going in a gap, which must page only once.
+	isGapQuiet := !w.hasGaps || time.Since(w.lastGapAt) >= decide.QuietInterval
+	untold.IsOver = isConclusive && untold.Count == 0 && isGapQuiet
+	w.untold.Store(&untold)
+}
