@@ -17,15 +17,13 @@
 // # Reader and sender
 //
 // Two goroutines do the work. The reader (reader*.go) follows the pipeline's feed of the
-// mirror, and fills batches (reader_batcher.go). The sender (sender*.go) posts a batch,
+// mirror, and queues its steps (reader_batcher.go). The sender (sender*.go) posts a batch,
 // commits it (sender_commit.go), and takes the next one. It also sends the connector's alarms and
-// heartbeats (sender_selfevents.go). Three batches circulate between the two (queue.go), so memory
-// is bounded, whatever the size of a response.
+// heartbeats (sender_selfevents.go). The pacer (pacer.go) holds a bounded number of steps between the two.
 //
-// If events may have to queue, because of a rate limit or because each needs its own request, a third
-// goroutine sits between the two. The pacer (pacer.go) holds up to 10,000 events, and passes on the
-// most urgent ones (pacer_order.go). Its batch is one request, or as many as may join those in
-// flight (sender_overlap.go).
+// If events may have to queue, because of a rate limit or because each needs its own request, the
+// pacer holds up to 10,000 events, and passes on the most urgent ones (pacer_order.go). Its batch is
+// one request, or as many as may join those in flight (sender_overlap.go).
 //
 // # Failures
 //

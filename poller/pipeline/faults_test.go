@@ -164,8 +164,8 @@ func TestRowsThatNobodyTakesAreCountedAndReadAgain(t *testing.T) {
 		if asked, answered := r.scom.questions(); asked > answered+1 {
 			t.Errorf("%d questions, %d of them answered to the end", asked, answered)
 		}
-		if n := len(r.p.queuedChanges()); n > batchCount*r.cfg.MaxBatchEvents {
-			t.Errorf("%d events are held in memory, more than %d batches", n, batchCount)
+		if n := len(r.p.queuedChanges()); n > 3*r.cfg.MaxBatchEvents {
+			t.Errorf("%d events are held in memory, more than %d batches", n, 3)
 		}
 		r.scom.set(5000, 0, 0)
 		r.pass(2 * time.Second)

@@ -1,12 +1,13 @@
 package pipeline
 
 import (
-	"bytes"
-	"context"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/ledger"
 )
 
@@ -24,16 +25,19 @@ const restOfPollTimeout = 3 * time.Second
 // without a response, when a request becomes overdue.
 const recheckInterval = 250 * time.Millisecond
 
-// pacer sits between the reader and the sender, if events may have to queue (Pipeline.hasPacer). It
-// collects the reader's work, and fills one batch at the moment when the next request is allowed. So
-// the most urgent events go first (pacer_order.go), and alerts that had to wait are sent together.
-// One goroutine owns it.
+// pacer sits between the reader and the sender. It collects the reader's steps, and fills a batch
+// at the moment when the next request is allowed. So alerts that had to wait are sent together, and
+// with Pipeline.hasPacer the most urgent go first (pacer_order.go). It is safe for concurrent use.
 type pacer struct {
 	pipeline *Pipeline
-	in, out  *queue    // from the reader, and to the sender
-	inFlight *inFlight // versions that were read from SCOM, but are not committed yet
-	order    order
+	// ready wakes the sender, and taken the reader.
+	ready, taken chan struct{}
+	readyTimer   *time.Timer
+	inFlight     *inFlight    // versions that were read from SCOM, but are not committed yet
+	sharers      atomic.Int32 // how many pipelines get the same rows
 
+	mu           sync.Mutex // guards all below
+	order        order
 	corrections  []ledger.Last // these need no request, and may overtake the waiting items
 	waiting      []pacerItem   // in the order in which they were read, but see placeOf
 	waitingBytes int           // total size of the waiting events
@@ -84,96 +88,134 @@ func (i *pacerItem) sharesIncident(e *alert.Event) bool {
 	return i.id() == e.ID
 }
 
-// newPacer returns a pacer that reads from in. The sender reads from the pacer's out queue, which
-// has a single batch.
-func newPacer(p *Pipeline, in *queue, f *inFlight) *pacer {
-	out := &queue{work: make(chan work, 1), free: make(chan *batch, 1), settled: make(chan settlement)}
-	out.free <- &batch{}
-	return &pacer{pipeline: p, in: in, out: out, inFlight: f}
+func newPacer(p *Pipeline, f *inFlight) *pacer {
+	c := &pacer{pipeline: p, inFlight: f, ready: make(chan struct{}, 1), taken: make(chan struct{}, 1)}
+	c.readyTimer = time.AfterFunc(0, func() { retry.Wake(c.ready) })
+	c.sharers.Store(1)
+	return c
 }
 
-// run passes work to the sender until ctx ends. The next pipeline reads any remaining items from
-// SCOM again.
-func (c *pacer) run(ctx context.Context) {
-	var b *batch // the only batch of c.out; nil while the sender has it
-	for {
-		var nextRequest <-chan time.Time
-		if b != nil && len(c.waiting) > 0 {
-			paceDelay := max(c.pipeline.pace.Delay(), time.Until(c.spacedUntil))
-			wait := max(paceDelay, time.Until(c.restOfPollAt))
-			if wait == 0 || c.waiting[0].event == nil {
-				if w := c.fillBatch(b, wait == 0); !b.empty() || w.result != nil {
-					c.out.work <- w // never blocks: there is only one batch
-					b = nil
-					continue
-				}
-				wait = recheckInterval
-			}
-			if paceDelay > 0 && slices.ContainsFunc(c.waiting, pacerItem.awaitsRequest) {
-				c.pipeline.live.onRateLimited(rateLimit{label: c.pipeline.cfg.DestinationLabel, paced: true}, wait)
-			}
-			nextRequest = time.After(wait)
-		}
-
-		in := c.in.work
-		if len(c.waiting) >= maxPacerItems || c.waitingBytes >= maxPacerBytes {
-			in = nil
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case w := <-in:
-			c.collect(w)
-		case settled := <-c.out.settled:
-			c.settle(settled)
-		case b = <-c.out.free:
-		case <-nextRequest:
-		}
+// take returns the work that may be done now. If there is none, ready is signalled when there may be.
+func (c *pacer) take() (w work, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	defer retry.Wake(c.taken)
+	if len(c.waiting) == 0 {
+		return work{}, false
 	}
+	paceDelay := max(c.pipeline.pace.Delay(), time.Until(c.spacedUntil))
+	wait := max(paceDelay, time.Until(c.restOfPollAt))
+	if wait == 0 || c.waiting[0].event == nil {
+		if w := c.fillBatch(&batch{}, wait == 0); !w.batch.empty() || w.result != nil {
+			retry.Wake(c.ready)
+			return w, true
+		}
+		wait = recheckInterval
+	}
+	if paceDelay > 0 && slices.ContainsFunc(c.waiting, pacerItem.awaitsRequest) {
+		c.pipeline.live.onRateLimited(rateLimit{label: c.pipeline.cfg.DestinationLabel, paced: true}, wait)
+	}
+	c.readyTimer.Reset(wait)
+	return work{}, false
 }
 
-// collect copies the reader's work into the waiting items, and returns the batch to the reader for
-// reuse.
-func (c *pacer) collect(w work) {
-	if b := w.batch; b != nil {
-		for _, p := range b.parked {
-			c.waiting = append(c.waiting, pacerItem{parked: &p})
-		}
-		for _, v := range b.recordOnly {
-			c.waiting = append(c.waiting, pacerItem{recordOnly: &v})
-		}
-		if len(c.corrections) < maxPacerItems { // bounded, because in an outage each poll repeats them
-			c.corrections = append(c.corrections, b.corrections...)
-		}
-		for _, e := range b.events {
-			e.Body = bytes.Clone(e.Body)
-			c.add(&e)
-		}
-		if len(b.events) > 0 && c.restOfPollAt.IsZero() && c.pipeline.policy.PeopleReadEnds() {
-			c.restOfPollAt = time.Now().Add(restOfPollTimeout)
-		}
-		c.in.free <- b // never blocks: the channel fits all batches
+// count returns the number of waiting items, and whether the reader must wait. Where events need no
+// queue, a few batches are enough.
+func (c *pacer) count() (n int, isFull bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	maxItems, maxBytes := maxPacerItems, maxPacerBytes
+	if !c.pipeline.hasPacer() {
+		maxItems, maxBytes = c.batchLimits()
+		maxItems, maxBytes = 2*maxItems, 2*maxBytes
 	}
-	if w.result == nil {
-		return
-	}
-	c.restOfPollAt = time.Time{}
-
-	// fillBatch also drops withdrawn events, but it is not called during an outage. Without this
-	// call, withdrawn events would then fill the queue, and keep new events out.
-	if c.pipeline.policy.WithdrawsWaiting() {
+	if len(c.waiting) >= maxItems && c.pipeline.policy.WithdrawsWaiting() {
 		c.dropWithdrawn()
 	}
-	// If the last item is a poll result, replace it. Otherwise the results of all polls during a
-	// long wait would fill the list.
-	if n := len(c.waiting) - 1; n >= 0 && c.waiting[n].result != nil {
-		c.waiting = c.waiting[:n]
+	return len(c.waiting), len(c.waiting) >= maxItems || c.waitingBytes >= maxBytes
+}
+
+// All pipelines that get the same rows divide these limits among them, so that memory does not grow with
+// their number. Up to four pipelines get the default batch size.
+const (
+	sharedBatchEvents = 2000
+	sharedBatchBytes  = 4 << 20
+	minBatchEvents    = 100 // smaller batches slow down a backlog
+)
+
+func (c *pacer) batchLimits() (events, bytes int) {
+	cfg := &c.pipeline.cfg
+	sharers := int(c.sharers.Load())
+	if sharers <= 1 {
+		return cfg.MaxBatchEvents, cfg.MaxBatchBytes
 	}
-	c.waiting = append(c.waiting, pacerItem{result: w.result})
+	events = min(cfg.MaxBatchEvents, max(sharedBatchEvents/sharers, minBatchEvents))
+	return events, min(cfg.MaxBatchBytes, sharedBatchBytes/sharers)
+}
+
+// correct queues a correction.
+func (c *pacer) correct(last ledger.Last) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.corrections) < maxPacerItems { // bounded, because in an outage each poll repeats them
+		c.corrections = append(c.corrections, last)
+	}
+}
+
+// observe queues one step of the reader's work.
+func (c *pacer) observe(item pacerItem) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case item.event != nil && c.pipeline.hasPacer():
+		c.add(item.event)
+		if c.restOfPollAt.IsZero() && c.pipeline.policy.PeopleReadEnds() {
+			c.restOfPollAt = time.Now().Add(restOfPollTimeout)
+		}
+		return
+	case item.event != nil:
+		c.waitingBytes += len(item.event.Body)
+	case item.result != nil:
+		c.restOfPollAt = time.Time{}
+		// fillBatch also drops withdrawn events, but it is not called during an outage. Without this
+		// call, withdrawn events would then fill the queue, and keep new events out.
+		if c.pipeline.policy.WithdrawsWaiting() {
+			c.dropWithdrawn()
+		}
+		// If the last item is a poll result, replace it. Otherwise the results of all polls during a
+		// long wait would fill the list.
+		if n := len(c.waiting) - 1; n >= 0 && c.waiting[n].result != nil {
+			c.waiting = c.waiting[:n]
+		}
+	}
+	c.waiting = append(c.waiting, item)
+}
+
+// chooseOldest fills the batch in the order of reading, up to a second version of an alert.
+func (c *pacer) chooseOldest(b *batch) {
+	maxEvents, maxBytes := c.batchLimits()
+	seen := map[alert.ID]bool{}
+	size := 0
+	for i := range c.waiting {
+		item := &c.waiting[i]
+		if item.event != nil {
+			size += len(item.event.Body) + 1
+			isFull := len(b.events) == maxEvents || len(b.events) > 0 && size > maxBytes
+			if isFull || seen[item.event.ID] {
+				return
+			}
+			item.choice = chosen
+			b.events = append(b.events, *item.event)
+		}
+		seen[item.id()] = true
+	}
 }
 
 // settle removes the posting items that the sender is done with, or lets them wait again.
 func (c *pacer) settle(settled settlement) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	defer retry.Wake(c.ready)
 	if _, ok := settled[c.lastChosen]; ok {
 		c.spacedUntil = time.Time{}
 	}
@@ -244,16 +286,17 @@ func (c *pacer) predecessor(e *alert.Event) *pacerItem {
 }
 
 // fillBatch moves the waiting items that may be sent now into b. If mayPost is false, it moves only
-// items that need no request. Like the reader's batches, b gets at most one version of each alert.
+// items that need no request. b gets at most one version of each alert.
 func (c *pacer) fillBatch(b *batch, mayPost bool) work {
-	b.reset(0)
 	b.corrections = c.corrections
 	c.corrections = nil
 	if mayPost && c.pipeline.policy.WithdrawsWaiting() {
 		c.dropWithdrawn()
 	}
-	if mayPost {
+	if mayPost && c.pipeline.hasPacer() {
 		c.chooseEvents(b)
+	} else if mayPost {
+		c.chooseOldest(b)
 	}
 
 	w := work{batch: b}

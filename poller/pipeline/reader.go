@@ -70,7 +70,7 @@ type reader struct {
 }
 
 // newReader returns a reader that resumes at the pipeline's committed reading position.
-func newReader(p *Pipeline, c *mirror.Clock, f *inFlight, q *queue, g *gate) *reader {
+func newReader(p *Pipeline, c *mirror.Clock, f *inFlight, q *pacer, g *gate) *reader {
 	r := &reader{
 		pipeline: p,
 		log:      p.log.Named("read"),

@@ -34,11 +34,8 @@ func (r *reader) encodeEvent(ctx context.Context, row *row) error {
 // appendEvent adds an encoded event to the current batch. buf must be the result of batcher.buffer
 // with the event appended.
 func (r *reader) appendEvent(ctx context.Context, buf []byte, row *row) error {
-	facts := r.collectFacts(row, r.batcher.appendedBody(buf))
-	event, err := r.batcher.addEvent(ctx, buf, row.Version(), facts)
-	if err != nil {
-		return err
-	}
+	facts := r.collectFacts(row, buf)
+	event := r.batcher.addEvent(buf, row.Version(), facts)
 
 	_, requested := r.query.requested[row.ID]
 	r.annotateEvent(event, row, requested)

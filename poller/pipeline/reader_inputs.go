@@ -124,7 +124,6 @@ func (r *reader) gatherEntry(row *row) {
 	flight, inFlight := r.inFlight.getUnlessWithdrawn(row.ID)
 	row.known = r.pipeline.known(row.ID)
 	row.committed = row.known.Last
-	row.inFlightBatch = flight.newestBatch
 
 	// A withdrawn version (one whose queued event was canceled) may still be committed. If an older
 	// row were sent meanwhile, the ledger would keep the withdrawn version and ignore the sent one.

@@ -64,8 +64,6 @@ func (r *reader) newPollResult(poll *mirror.Polled) *pollResult {
 	result.position.Started = pos.Started && !r.awaitsReconcile()
 	r.limitCursorToOverflow(result, poll)
 	result.deadlines = r.currentDeadlines(poll.StartedAt)
-	result.skippable = poll.Origin == mirror.FromPoll && result.upToDate && result.forgetBefore == 0 &&
-		poll.Pause <= max(r.pipeline.cfg.MinCycle, blockedTimeout)
 	return result
 }
 
@@ -83,7 +81,6 @@ func (r *reader) releaseMemory(poll *mirror.Polled) {
 	r.watched.dropUnseen()
 	read := r.pipeline.live.read.Load()
 	if poll.Plan.Kind.IsRegular() && read-r.readBefore < minStormBatch {
-		r.batcher.queue.trim()
 		r.inFlight.trim()
 	}
 	r.readBefore = read

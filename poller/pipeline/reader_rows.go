@@ -15,10 +15,9 @@ type row struct {
 	watch *watch
 
 	// Set by gatherInputs.
-	known         decide.Known
-	committed     ledger.Last // known.Last without what is only in flight or in the watch
-	inFlightBatch uint64      // batch of the alert's newest version in flight; zero if there is none
-	tracked       bool        // a version is in the size-limited delivered map or in flight, so the row needs no new entry
+	known     decide.Known
+	committed ledger.Last // known.Last without what is only in flight or in the watch
+	tracked   bool        // a version is in the size-limited delivered map or in flight, so the row needs no new entry
 
 	// Set by Policy.Decide.
 	decision decide.Decision
@@ -168,13 +167,6 @@ func (r *reader) endWait(row *row) {
 // addToBatch adds a new version of an alert to the current batch. With decide.Send it becomes an
 // event. With decide.RecordOnly it is only committed.
 func (r *reader) addToBatch(ctx context.Context, row *row) error {
-	// Never put two versions of an alert into one batch: if the destination rejects
-	// the older version, the newer one must wait behind it.
-	if r.batcher.isFilling(row.inFlightBatch) {
-		if err := r.batcher.flush(ctx, nil); err != nil {
-			return err
-		}
-	}
 	if err := r.batcher.ensureBatch(ctx); err != nil {
 		return err
 	}
@@ -283,7 +275,8 @@ func (r *reader) onDuplicate(ctx context.Context, row *row) error {
 	if row.known.InFlight || row.Closed() || row.next.Last == row.committed {
 		return nil
 	}
-	return r.batcher.addCorrection(ctx, row.next.Last)
+	r.batcher.addCorrection(row.next.Last)
+	return nil
 }
 
 // startHold schedules the alert to be read again when its hold (Config.Hold) ends.

@@ -32,7 +32,7 @@ type sender struct {
 	log      hclog.Logger
 	clock    *mirror.Clock // estimates SCOM's time
 	inFlight *inFlight     // versions that were read from SCOM, but are not committed yet
-	queue    *queue        // work from the reader, or from the pacer if there is one
+	queue    *pacer        // work from the reader
 	gate     *gate         // pauses the reader
 	counters rowCounters
 	options  alert.PublishOptions
@@ -66,7 +66,7 @@ type sender struct {
 }
 
 // newSender returns a sender that continues from the ledger's position.
-func newSender(p *Pipeline, scomClock *mirror.Clock, versions *inFlight, workQueue *queue, readGate *gate) *sender {
+func newSender(p *Pipeline, scomClock *mirror.Clock, versions *inFlight, workQueue *pacer, readGate *gate) *sender {
 	s := &sender{
 		pipeline: p,
 		log:      p.log.Named("send"),
@@ -158,7 +158,7 @@ func (s *sender) run(ctx context.Context) error {
 		if s.isStopped(ctx) {
 			return retry.ErrStopped
 		}
-		next := s.queue.work
+		next := s.queue.ready
 		if !s.acceptsWork() {
 			next = nil
 		}
@@ -171,8 +171,10 @@ func (s *sender) run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 		case <-s.pipeline.draining.Done():
-		case w := <-next:
-			err = s.deliver(ctx, w)
+		case <-next:
+			if w, ok := s.queue.take(); ok {
+				err = s.deliver(ctx, w)
+			}
 		case r := <-s.posts.responses:
 			err = s.onPostResponse(ctx, r)
 		case r := <-s.retries.responses:
@@ -195,15 +197,20 @@ func (s *sender) run(ctx context.Context) error {
 	}
 }
 
-// deliverWaiting delivers all work that is already queued, if the destination is down. In an
+// deliverWaiting delivers some of the queued work, if the destination is down. In an
 // outage, onTick lasts until the next tick is due, so queued work could otherwise wait for several
-// ticks. Work that arrives during this call is left for later, so that onTick does not starve.
+// ticks. The rest is left for later, so that onTick does not starve.
 func (s *sender) deliverWaiting(ctx context.Context) error {
-	for range len(s.queue.work) {
+	const maxBatches = 3
+	for range maxBatches {
 		if !s.outage.isDown() || !s.acceptsWork() {
 			break
 		}
-		if err := s.deliver(ctx, <-s.queue.work); err != nil {
+		w, ok := s.queue.take()
+		if !ok {
+			break
+		}
+		if err := s.deliver(ctx, w); err != nil {
 			return err
 		}
 		if s.isStopped(ctx) {
@@ -230,15 +237,8 @@ func (s *sender) isStopped(ctx context.Context) bool {
 // starts their requests if those may overlap.
 func (s *sender) deliver(ctx context.Context, w work) error {
 	b := w.batch
-	if b == nil {
-		return s.finishDelivery(ctx, w, postAttempt{})
-	}
-	defer func() { s.queue.free <- b }() // never blocks: the channel fits all batches
 	if s.pipeline.inFlightLimit != nil {
-		// The limit may have fallen since the pacer chose the events.
-		chosen := slices.Clone(b.events)
-		b.events = b.events[:min(len(chosen), s.freeRequests())]
-		defer s.settle(ctx, chosen, chosen[len(b.events):])
+		defer s.settle(slices.Clone(b.events), nil)
 	}
 
 	events, err := s.prepareBatch(ctx, b)

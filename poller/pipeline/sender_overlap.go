@@ -127,7 +127,7 @@ func (s *sender) onPostResponse(ctx context.Context, first response) error {
 		attempt.remaining[i].WasPosted = true
 	}
 	kept := min(len(attempt.remaining), 1)
-	defer s.settle(ctx, r.events, attempt.remaining[kept:])
+	defer s.settle(r.events, attempt.remaining[kept:])
 	attempt.remaining = attempt.remaining[:kept]
 	return s.finishDelivery(ctx, work{}, attempt)
 }
@@ -165,7 +165,7 @@ func (s *sender) awaitRequests() {
 
 // settle tells the pacer that the sender is done with the events, except for those whose request is
 // still running. The pacer must pass the returned ones on again.
-func (s *sender) settle(ctx context.Context, events, returned []alert.Event) {
+func (s *sender) settle(events, returned []alert.Event) {
 	settled := make(settlement, len(events))
 	for i := range events {
 		settled[events[i].ID] = nil
@@ -176,12 +176,5 @@ func (s *sender) settle(ctx context.Context, events, returned []alert.Event) {
 	for _, e := range returned {
 		settled[e.ID] = &e
 	}
-	if len(settled) == 0 {
-		return
-	}
-	select {
-	case s.queue.settled <- settled:
-	case <-ctx.Done():
-	case <-s.pipeline.draining.Done():
-	}
+	s.queue.settle(settled)
 }
