@@ -17,9 +17,10 @@
 // # Reader and sender
 //
 // Two goroutines do the work. The reader (reader*.go) follows the pipeline's feed of the
-// mirror, and queues its steps (reader_batcher.go). The sender (sender*.go) posts a batch,
+// mirror, and queues its events (reader_batcher.go). The sender (sender*.go) posts a batch,
 // commits it (sender_commit.go), and takes the next one. It also sends the connector's alarms and
-// heartbeats (sender_selfevents.go). The pacer (pacer.go) holds a bounded number of steps between the two.
+// heartbeats (sender_selfevents.go). The pacer (pacer.go) holds a bounded number of events
+// between the two.
 //
 // If events may have to queue, because of a rate limit or because each needs its own request, the
 // pacer holds up to 10,000 events, and passes on the most urgent ones (pacer_order.go). Its batch is

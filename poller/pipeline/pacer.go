@@ -25,9 +25,9 @@ const restOfPollTimeout = 3 * time.Second
 // without a response, when a request becomes overdue.
 const recheckInterval = 250 * time.Millisecond
 
-// pacer sits between the reader and the sender. It collects the reader's steps, and fills a batch
+// pacer sits between the reader and the sender. It collects the reader's items, and fills a batch
 // at the moment when the next request is allowed. So alerts that had to wait are sent together, and
-// with Pipeline.hasPacer the most urgent go first (pacer_order.go). It is safe for concurrent use.
+// with Pipeline.ranksEvents the most urgent go first (pacer_order.go). It is safe for concurrent use.
 type pacer struct {
 	pipeline *Pipeline
 	// ready wakes the sender, and taken the reader.
@@ -125,7 +125,7 @@ func (c *pacer) count() (n int, isFull bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	maxItems, maxBytes := maxPacerItems, maxPacerBytes
-	if !c.pipeline.hasPacer() {
+	if !c.pipeline.ranksEvents() {
 		maxItems, maxBytes = c.batchLimits()
 		maxItems, maxBytes = 2*maxItems, 2*maxBytes
 	}
@@ -162,12 +162,12 @@ func (c *pacer) correct(last ledger.Last) {
 	}
 }
 
-// observe queues one step of the reader's work.
+// observe queues one item of the reader's work.
 func (c *pacer) observe(item pacerItem) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case item.event != nil && c.pipeline.hasPacer():
+	case item.event != nil && c.pipeline.ranksEvents():
 		c.add(item.event)
 		if c.restOfPollAt.IsZero() && c.pipeline.policy.PeopleReadEnds() {
 			c.restOfPollAt = time.Now().Add(restOfPollTimeout)
@@ -293,7 +293,7 @@ func (c *pacer) fillBatch(b *batch, mayPost bool) work {
 	if mayPost && c.pipeline.policy.WithdrawsWaiting() {
 		c.dropWithdrawn()
 	}
-	if mayPost && c.pipeline.hasPacer() {
+	if mayPost && c.pipeline.ranksEvents() {
 		c.chooseEvents(b)
 	} else if mayPost {
 		c.chooseOldest(b)

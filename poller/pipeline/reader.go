@@ -13,7 +13,7 @@ import (
 )
 
 // reader is the half of a pipeline that follows the Mirror. It takes one item of its feed at a time
-// (follow), evaluates each row (processRow), and passes the resulting events to the sender in batches
+// (follow), evaluates each row (processRow), and queues the resulting events for the sender
 // (batcher). Between two polls it does the work that no row prompts (step).
 //
 // The "delivered map" is the part of the ledger (the replicated state) that holds the committed
@@ -80,7 +80,7 @@ func newReader(p *Pipeline, c *mirror.Clock, f *inFlight, q *pacer, g *gate) *re
 		counters: p.metrics.rowCounters(p.cfg.Stream),
 		bookmark: p.feed.Bookmark(),
 	}
-	r.batcher = &batcher{pipeline: p, log: r.log, inFlight: f, queue: q, gate: g}
+	r.batcher = &batcher{pipeline: p, log: r.log, inFlight: f, pacer: q, gate: g}
 	r.capacity = capacity{pipeline: p, log: r.log, clock: c, inFlight: f}
 	r.watched = newWatched(p)
 

@@ -26,10 +26,10 @@ const (
 	maxParkedPerBatch = 16
 )
 
-// errStuck says that the sender has not taken a batch in time.
+// errStuck says that the sender has not made room in time.
 var errStuck = errors.New("the destination does not accept what was read")
 
-// batcher collects the reader's steps in the pacer, whose size is limited. So a slow sender blocks
+// batcher adds the reader's items to the pacer, whose size is limited. So a slow sender blocks
 // the reader.
 //
 // It is used only by the reader's goroutine.
@@ -37,20 +37,20 @@ type batcher struct {
 	pipeline *Pipeline
 	log      hclog.Logger
 	inFlight *inFlight
-	queue    *pacer
+	pacer    *pacer
 	gate     *gate // shut while the sender cannot accept events
 
 	scratch []byte    // for encoding
-	staged  pacerItem // the newest step, which the reader may still change
-	seq     uint64    // sequence number of the newest step
-	unsent  int       // steps since the sender was last woken
+	staged  pacerItem // the newest item, which the reader may still change
+	seq     uint64    // sequence number of the newest item
+	unsent  int       // items since the sender was last woken
 }
 
-// ensureBatch waits until there is room for a step. It returns errStuck if that wait times out.
-func (b *batcher) ensureBatch(ctx context.Context) error {
+// beginItem waits until there is room for an item. It returns errStuck if that wait times out.
+func (b *batcher) beginItem(ctx context.Context) error {
 	b.pushStaged()
 	b.seq++
-	if _, isFull := b.queue.count(); isFull {
+	if _, isFull := b.pacer.count(); isFull {
 		return b.waitForSender(ctx)
 	}
 	return nil
@@ -58,13 +58,13 @@ func (b *batcher) ensureBatch(ctx context.Context) error {
 
 func (b *batcher) pushStaged() {
 	if b.staged != (pacerItem{}) {
-		b.queue.observe(b.staged)
+		b.pacer.observe(b.staged)
 		b.staged = pacerItem{}
 		b.unsent++
 	}
 }
 
-// currentSeq returns the sequence number of the current step.
+// currentSeq returns the sequence number of the current item.
 func (b *batcher) currentSeq() uint64 { return b.seq }
 
 // buffer returns the memory in which to encode an event.
@@ -79,30 +79,30 @@ func (b *batcher) addEvent(body []byte, v alert.Version, facts alert.Facts) *ale
 }
 
 // flushIfFull wakes the sender if a whole batch waits. sharers is how many pipelines get the same rows.
-func (b *batcher) flushIfFull(ctx context.Context, sharers int) error {
-	b.queue.sharers.Store(int32(sharers))
-	if maxEvents, _ := b.queue.batchLimits(); b.unsent+1 >= maxEvents {
-		return b.flush(ctx, nil)
+func (b *batcher) flushIfFull(sharers int) {
+	b.pacer.sharers.Store(int32(sharers))
+	if maxEvents, _ := b.pacer.batchLimits(); b.unsent+1 >= maxEvents {
+		b.flush()
 	}
-	return nil
 }
 
-// flush wakes the sender. If result is not nil, the sender commits the result's cursor after the
-// earlier steps are delivered.
-func (b *batcher) flush(ctx context.Context, result *pollResult) error {
+// flush wakes the sender.
+func (b *batcher) flush() {
 	b.pushStaged()
-	if result != nil {
-		b.queue.observe(pacerItem{result: result})
-	}
 	b.unsent = 0
-	retry.Wake(b.queue.ready)
-	return ctx.Err()
+	retry.Wake(b.pacer.ready)
+}
+
+// addResult has the sender commit a poll's cursor, after the earlier items are delivered.
+func (b *batcher) addResult(result *pollResult) {
+	b.pushStaged()
+	b.staged.result = result
 }
 
 // addRecordOnly adds a version that is committed to the delivered map (each alert's last handled
 // version) without being sent.
 func (b *batcher) addRecordOnly(ctx context.Context, last ledger.Last) error {
-	if err := b.ensureBatch(ctx); err != nil {
+	if err := b.beginItem(ctx); err != nil {
 		return err
 	}
 	b.staged.recordOnly = &last
@@ -111,15 +111,15 @@ func (b *batcher) addRecordOnly(ctx context.Context, last ledger.Last) error {
 }
 
 // addCorrection adds a new Severity or Repeat for a version that is committed already.
-func (b *batcher) addCorrection(last ledger.Last) { b.queue.correct(last) }
+func (b *batcher) addCorrection(last ledger.Last) { b.pacer.correct(last) }
 
-// park adds an undeliverable item to the current batch, to be stored for an operator, and
+// park adds an undeliverable item to the queue, to be stored for an operator, and
 // increments counter. It does nothing if an entry with the same key is already in flight.
 func (b *batcher) park(ctx context.Context, counter prometheus.Counter, entry ParkedEntry) error {
 	if !b.inFlight.beginParking(entry.Key) {
 		return nil
 	}
-	if err := b.ensureBatch(ctx); err != nil {
+	if err := b.beginItem(ctx); err != nil {
 		b.inFlight.endParking([]ParkedEntry{entry})
 		return err
 	}
@@ -135,10 +135,10 @@ func (b *batcher) park(ctx context.Context, counter prometheus.Counter, entry Pa
 	return nil
 }
 
-// waitForSender blocks until it there is room. It returns errStuck after blockedTimeout if the destination is down, and otherwise
-// after slowTimeout.
+// waitForSender blocks until the pacer has room. It returns errStuck after blockedTimeout if the
+// destination is down, and otherwise after slowTimeout.
 func (b *batcher) waitForSender(ctx context.Context) error {
-	retry.Wake(b.queue.ready)
+	retry.Wake(b.pacer.ready)
 	b.pipeline.live.queueFull.Store(true)
 	defer b.pipeline.live.queueFull.Store(false)
 	start := time.Now()
@@ -146,8 +146,8 @@ func (b *batcher) waitForSender(ctx context.Context) error {
 	defer ticker.Stop()
 	for {
 		select {
-		case <-b.queue.taken:
-			if _, isFull := b.queue.count(); !isFull {
+		case <-b.pacer.taken:
+			if _, isFull := b.pacer.count(); !isFull {
 				return nil
 			}
 			continue

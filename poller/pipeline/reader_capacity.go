@@ -110,7 +110,7 @@ func (r *reader) limitCursorToOverflow(result *pollResult, poll *mirror.Polled) 
 	oldest := r.capacity.oldestOverflow
 	progress := r.feed.Progress()
 	if oldest == 0 {
-		if progress.UpToDate && !r.isPaused() {
+		if progress.UpToDate {
 			r.overflow.active = false
 			r.replay.beganAt = time.Time{}
 			r.capacity.reportStatus()
@@ -123,7 +123,7 @@ func (r *reader) limitCursorToOverflow(result *pollResult, poll *mirror.Polled) 
 	result.position.Started = result.position.Started && from.Started
 	result.position.Cursor = min(result.position.Cursor, oldest-1)
 	isEvents := r.pipeline.cfg.Stream == StreamEvents
-	if !r.replay.dueAt.IsZero() || r.isPaused() || !progress.UpToDate && !isEvents {
+	if !r.replay.dueAt.IsZero() || !progress.UpToDate && !isEvents {
 		return
 	}
 

@@ -10,8 +10,8 @@ import (
 	"scomconnector/poller/ledger"
 )
 
-// encodeEvent encodes the alert in the destination's format and appends the event to the current
-// batch, which must exist. An alert that cannot be encoded is parked, that is, stored for an
+// encodeEvent encodes the alert in the destination's format and queues the event, after
+// batcher.beginItem. An alert that cannot be encoded is parked, that is, stored for an
 // operator.
 func (r *reader) encodeEvent(ctx context.Context, row *row) error {
 	a := row.Alert
@@ -24,16 +24,14 @@ func (r *reader) encodeEvent(ctx context.Context, row *row) error {
 		return r.parkUnencodable(ctx, row, err)
 	}
 	row.watch.forgetIdentity()
-	if err := r.appendEvent(ctx, buf, row); err != nil {
-		return err
-	}
+	r.appendEvent(buf, row)
 	r.updateWatch(row)
-	return r.batcher.flushIfFull(ctx, r.query.Feeds)
+	r.batcher.flushIfFull(r.query.Feeds)
+	return nil
 }
 
-// appendEvent adds an encoded event to the current batch. buf must be the result of batcher.buffer
-// with the event appended.
-func (r *reader) appendEvent(ctx context.Context, buf []byte, row *row) error {
+// appendEvent queues an event that was encoded into batcher.buffer.
+func (r *reader) appendEvent(buf []byte, row *row) {
 	facts := r.collectFacts(row, buf)
 	event := r.batcher.addEvent(buf, row.Version(), facts)
 
@@ -43,7 +41,6 @@ func (r *reader) appendEvent(ctx context.Context, buf []byte, row *row) error {
 		r.pipeline.live.read.Add(1)
 	}
 	r.inFlight.addEvent(event, row.next.Last.Severity, r.batcher.currentSeq(), requested)
-	return nil
 }
 
 // collectFacts returns the details that accompany an event: the alert's severity, and data for the
@@ -81,7 +78,7 @@ func (r *reader) annotateEvent(event *alert.Event, row *row, requested bool) {
 		event.Requested = requested
 		event.Batch = r.batcher.currentSeq()
 	}
-	if r.pipeline.hasPacer() {
+	if r.pipeline.ranksEvents() {
 		event.Facts.Name = cmp.Or(event.Facts.Name, row.Name) // names take turns, even without a Record
 		event.Released = !policy.IsOpen(row.known.Last) && r.query.mutes.hasReleased(row.Alert)
 		identity := cmp.Or(row.watch.sentOrZero().identity, r.pipeline.encoder.Identity(row.Alert))
@@ -151,9 +148,9 @@ func (r *reader) closeVanished(ctx context.Context, p *reconcile) error {
 	return vanished.parkManualCloses(ctx, r.batcher, manual)
 }
 
-// closeVanishedAlert adds the alert's close to the current batch, and reports whether it could be built.
+// closeVanishedAlert queues the alert's close, and reports whether it could be built.
 func (r *reader) closeVanishedAlert(ctx context.Context, v alert.Version, w *watch) (closed bool, err error) {
-	if err := r.batcher.ensureBatch(ctx); err != nil {
+	if err := r.batcher.beginItem(ctx); err != nil {
 		return false, err
 	}
 	row := &row{Alert: vanishedAlertClose(v), watch: w}
@@ -164,10 +161,9 @@ func (r *reader) closeVanishedAlert(ctx context.Context, v alert.Version, w *wat
 	}
 
 	r.log.Info("closing an alert that SCOM no longer shows", "alert", v.ID.String(), "modified", v.LastModified.String())
-	if err := r.appendEvent(ctx, buf, row); err != nil {
-		return false, err
-	}
+	r.appendEvent(buf, row)
 	r.overflow.remember(row)
 	w.sent = nil
-	return true, r.batcher.flushIfFull(ctx, r.query.Feeds)
+	r.batcher.flushIfFull(r.query.Feeds)
+	return true, nil
 }

@@ -332,7 +332,7 @@ func (r *reader) resumeWaitingRows(ctx context.Context, ready []*lookup) {
 			retry.Wake(r.lookups.callDone)
 		}
 	}
-	_ = r.batcher.flush(ctx, nil) // the next poll flushes again
+	r.batcher.flush()
 }
 
 // canReuseRow reports whether the lookup's cached row can be processed without reading the alert

@@ -53,7 +53,7 @@ func (r *reader) queryMissingAlerts(ctx context.Context) {
 			p.missing = nil
 		}
 	}
-	_ = r.batcher.flush(ctx, nil) // the next poll flushes again
+	r.batcher.flush()
 
 	switch {
 	case err == nil:

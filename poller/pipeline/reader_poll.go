@@ -25,15 +25,15 @@ func (r *reader) onPolled(ctx context.Context, poll *mirror.Polled) {
 		r.reportMissingGroups(poll.Response.MissingGroups)
 		r.endOutage(time.Now())
 	}
-	var result *pollResult
 	if poll.IsComplete {
 		r.onPollComplete(poll)
-		result = r.newPollResult(poll)
 	}
-	if !r.isPaused() {
-		r.pauseIfStuck(r.flushPoll(ctx, result))
+	if poll.IsComplete && !r.isPaused() {
+		r.pauseIfStuck(r.reconciler.vanished.commitManualCloses(ctx, r.batcher))
+		r.batcher.addResult(r.newPollResult(poll))
 		r.releaseMemory(poll)
 	}
+	r.batcher.flush()
 	if r.capacity.oldestOverflow != 0 && r.pipeline.cfg.Stream == StreamEvents { // see limitCursorToOverflow
 		r.pause()
 	}
@@ -67,16 +67,7 @@ func (r *reader) newPollResult(poll *mirror.Polled) *pollResult {
 	return result
 }
 
-// flushPoll adds the closes that an operator must make by hand, which are only committed, to the
-// current batch, and passes the batch and result to the sender. result may be nil.
-func (r *reader) flushPoll(ctx context.Context, result *pollResult) error {
-	if err := r.reconciler.vanished.commitManualCloses(ctx, r.batcher); err != nil {
-		return err
-	}
-	return r.batcher.flush(ctx, result)
-}
-
-// releaseMemory drops outdated watches, and after a quiet poll the buffers that a storm has left behind.
+// releaseMemory drops outdated watches, and after a quiet poll the memory that a storm has left behind.
 func (r *reader) releaseMemory(poll *mirror.Polled) {
 	r.watched.dropUnseen()
 	read := r.pipeline.live.read.Load()
@@ -125,9 +116,7 @@ func (r *reader) onPollFailed(ctx context.Context, failed *mirror.PollFailed) {
 	}
 
 	r.commitBaselines(ctx)
-	if !r.isPaused() { // the rows before the error are valid
-		r.pauseIfStuck(r.batcher.flush(ctx, nil))
-	}
+	r.batcher.flush() // the rows before the error are valid
 }
 
 // endOutage notes a successful poll, and records the outage if polls were failing before.

@@ -252,9 +252,7 @@ func (r *reader) onSweepEnded(ctx context.Context, end *mirror.SweepEnded) {
 	r.decideLastRows(ctx, r.lastRows.ofSweep)
 	r.lastRows.ofSweep = nil
 	r.commitBaselines(ctx)
-	if !r.isPaused() {
-		r.pauseIfStuck(r.batcher.flush(ctx, nil))
-	}
+	r.batcher.flush()
 
 	switch {
 	case !c.running.isSweeping():
@@ -283,7 +281,7 @@ func (r *reader) finishReconcile(ctx context.Context) {
 	if !done.incomplete && !done.groupMissing && r.pipeline.Status().Vanished == 0 {
 		r.summaries.FinishReading(r.scomNow())
 	}
-	_ = r.batcher.flush(ctx, nil) // the next poll flushes again
+	r.batcher.flush()
 
 	// A reconcile counts as complete even if the query for a single alert always fails.
 	if !done.incomplete && (done.idQuerySucceeded || len(done.unqueryable) < 2) {

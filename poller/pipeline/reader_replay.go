@@ -97,7 +97,7 @@ func (r *reader) missSweep() {
 // waits until the sender is idle, so that the reader is not stuck again after one batch.
 func (r *reader) replayIfDue() {
 	s := &r.replay
-	waiting, _ := r.batcher.queue.count()
+	waiting, _ := r.batcher.pacer.count()
 	mayResume := s.isPaused && waiting < r.pipeline.cfg.MaxBatchEvents
 	mayHaveCapacity := !s.isPaused && !s.dueAt.IsZero()
 	if s.from == nil || !mayResume && !mayHaveCapacity || time.Now().Before(s.dueAt) || r.isBlocked() {

@@ -254,7 +254,7 @@ func (r *reader) runDueRereads(ctx context.Context) bool {
 	}
 
 	all.nextQueryAt = time.Now().Add(pauses)
-	_ = r.batcher.flush(ctx, nil) // the next poll flushes again
+	r.batcher.flush()
 	return true
 }
 

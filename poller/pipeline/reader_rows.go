@@ -52,7 +52,7 @@ func (r *reader) hasNoOtherInputs(id alert.ID) bool {
 	return isSelectedByRow && !r.query.requested[id] && p.ledger.Entry(id) == ledger.Entry{}
 }
 
-// processRow evaluates one alert that SCOM has returned, and adds it to the current batch if it
+// processRow evaluates one alert that SCOM has returned, and queues it if it
 // must be sent or committed. An error aborts the query.
 func (r *reader) processRow(ctx context.Context, a *alert.Alert) (err error) {
 	r.watched.edit(a.ID, func(w *watch) {
@@ -111,7 +111,7 @@ func (r *reader) mustRefresh(row *row) bool {
 	return r.query.isStale && row.decision.Action == decide.Send && isExacting
 }
 
-// applyDecision updates the alert's watch, and then skips, defers or batches the row.
+// applyDecision updates the alert's watch, and then skips, defers or queues the row.
 func (r *reader) applyDecision(ctx context.Context, row *row) error {
 	if r.pipeline.workflowNeeds != (alert.WorkflowNeeds{}) {
 		r.planLookup(row)
@@ -132,7 +132,7 @@ func (r *reader) applyDecision(ctx context.Context, row *row) error {
 		r.recordUnsent(row.Alert, alert.OutcomeOverCapacity)
 		return nil
 	}
-	if err := r.addToBatch(ctx, row); err != nil {
+	if err := r.enqueue(ctx, row); err != nil {
 		return err
 	}
 	r.endWait(row)
@@ -164,10 +164,10 @@ func (r *reader) endWait(row *row) {
 	}
 }
 
-// addToBatch adds a new version of an alert to the current batch. With decide.Send it becomes an
+// enqueue queues a new version of an alert. With decide.Send it becomes an
 // event. With decide.RecordOnly it is only committed.
-func (r *reader) addToBatch(ctx context.Context, row *row) error {
-	if err := r.batcher.ensureBatch(ctx); err != nil {
+func (r *reader) enqueue(ctx context.Context, row *row) error {
+	if err := r.batcher.beginItem(ctx); err != nil {
 		return err
 	}
 	if row.decision.Action == decide.RecordOnly {
@@ -186,7 +186,7 @@ func (r *reader) addToBatch(ctx context.Context, row *row) error {
 	return nil
 }
 
-// addRecordOnly adds the row's version to the current batch, to be committed without being sent.
+// addRecordOnly queues the row's version, to be committed without being sent.
 func (r *reader) addRecordOnly(ctx context.Context, row *row) error {
 	r.counters.filtered.Inc()
 	r.recordDecision(row)

@@ -70,10 +70,9 @@ func (r *reader) queryRequestedAlerts(ctx context.Context) {
 		requests.nextQueryAt = time.Time{} // no request needs a retry, so a new request need not wait
 	}
 
-	if r.batcher.flush(ctx, nil) != nil || err != nil {
-		if err != nil {
-			r.log.Debug("alerts requested with the send command cannot be read yet", "error", err)
-		}
+	r.batcher.flush()
+	if err != nil {
+		r.log.Debug("alerts requested with the send command cannot be read yet", "error", err)
 		return
 	}
 	gone := slices.DeleteFunc(slices.Clone(requests.due), func(id alert.ID) bool { return result.isDecodable[id] })
@@ -120,7 +119,7 @@ func (r *reader) processRequestedRow(ctx context.Context, row *row) error {
 		return nil
 	}
 
-	if err := r.batcher.ensureBatch(ctx); err != nil {
+	if err := r.batcher.beginItem(ctx); err != nil {
 		return err
 	}
 	row.watch.cancelReread()

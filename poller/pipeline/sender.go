@@ -32,7 +32,7 @@ type sender struct {
 	log      hclog.Logger
 	clock    *mirror.Clock // estimates SCOM's time
 	inFlight *inFlight     // versions that were read from SCOM, but are not committed yet
-	queue    *pacer        // work from the reader
+	pacer    *pacer        // work from the reader
 	gate     *gate         // pauses the reader
 	counters rowCounters
 	options  alert.PublishOptions
@@ -72,7 +72,7 @@ func newSender(p *Pipeline, scomClock *mirror.Clock, versions *inFlight, workQue
 		log:      p.log.Named("send"),
 		clock:    scomClock,
 		inFlight: versions,
-		queue:    workQueue,
+		pacer:    workQueue,
 		gate:     readGate,
 		counters: p.metrics.rowCounters(p.cfg.Stream),
 	}
@@ -158,7 +158,7 @@ func (s *sender) run(ctx context.Context) error {
 		if s.isStopped(ctx) {
 			return retry.ErrStopped
 		}
-		next := s.queue.ready
+		next := s.pacer.ready
 		if !s.acceptsWork() {
 			next = nil
 		}
@@ -172,7 +172,7 @@ func (s *sender) run(ctx context.Context) error {
 		case <-ctx.Done():
 		case <-s.pipeline.draining.Done():
 		case <-next:
-			if w, ok := s.queue.take(); ok {
+			if w, ok := s.pacer.take(); ok {
 				err = s.deliver(ctx, w)
 			}
 		case r := <-s.posts.responses:
@@ -206,7 +206,7 @@ func (s *sender) deliverWaiting(ctx context.Context) error {
 		if !s.outage.isDown() || !s.acceptsWork() {
 			break
 		}
-		w, ok := s.queue.take()
+		w, ok := s.pacer.take()
 		if !ok {
 			break
 		}

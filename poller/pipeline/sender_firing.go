@@ -284,7 +284,7 @@ func (s *sender) refreshFiring(ctx context.Context) error {
 			s.selfEvents.retryPending = true
 			return s.waitForDestination(ctx, delivery.Err)
 		}
-		if len(cache.round) > 0 && (len(s.queue.ready) > 0 || s.isStopped(ctx)) {
+		if len(cache.round) > 0 && (len(s.pacer.ready) > 0 || s.isStopped(ctx)) {
 			return nil
 		}
 	}

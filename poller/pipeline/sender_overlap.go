@@ -176,5 +176,5 @@ func (s *sender) settle(events, returned []alert.Event) {
 	for _, e := range returned {
 		settled[e.ID] = &e
 	}
-	s.queue.settle(settled)
+	s.pacer.settle(settled)
 }

@@ -48,8 +48,8 @@ type work struct {
 	laterResult *pollResult
 }
 
-// gate pauses the reader. It is shut while the sender cannot accept events, because further reading
-// would only keep a connection to SCOM open, or fill memory. The changes wait in SCOM's database
+// gate pauses the reader. It is shut while the sender cannot accept events, because further events
+// would only fill memory. The changes wait in SCOM's database
 // instead. It is safe for concurrent use.
 type gate struct {
 	mu   sync.Mutex
