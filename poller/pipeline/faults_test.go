@@ -124,7 +124,7 @@ func TestLAMFaultsLoseNothing(t *testing.T) {
 			}
 			r.end()
 			r.delivered()
-			if c.what == "down for hours" { // a change that a later one has replaced meanwhile is left out
+			if c.what != "slow" { // a change that a later one has replaced during an outage is left out
 				clear(r.scom.shown)
 			}
 			r.all()

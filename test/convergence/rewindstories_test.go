@@ -120,17 +120,15 @@ func TestARewindReopensAnAlertThatOneOfTwoLeadersHasClosed(t *testing.T) {
 	plainStory(t, 2, serviceNow, nil, func(s *site, to destination) {
 		const away = 3 * time.Minute
 		a, backlogBegan := s.delivered(), time.Now()
-		s.setFault(to, slow)
-		s.raiseMany(500, selectedByAll) // the close waits behind them
-		<-time.After(slow.latency())
+		s.net.Cut(s.nodes[0].host, to.host) // the close waits until the Secondary has read the reopening
+		s.after(time.Minute, func() { s.net.Heal(s.nodes[0].host, to.host) })
 		setState(scomtest.Closed)(s, a)
-		<-time.After(slow.latency())
+		<-time.After(5 * time.Second)
 		s.split.add(away + moment)
 		s.cutFromSCOM(s.nodes[0], away+moment)
 		s.cutOff(s.nodes[0], away)
 		setState(0)(s, a)
 		s.pass(away + 2*time.Minute)
-		s.setFault(to, healthy)
 		s.expectOpen(to, a, false)
 		_, err := s.nodes[0].api.Rewind(s.t.Context(), v1.RewindOrder{Pipeline: to.pipeline(), To: backlogBegan})
 		s.must(err)
