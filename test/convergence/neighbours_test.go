@@ -13,7 +13,7 @@ const (
 	prompt = pollEvery + 2*time.Second
 	// recovery is how long a fault may be felt after its end: the longest pause between tries, or the rest after a slow answer.
 	recovery = time.Minute
-	// chatPause is how long nothing is posted to a chat that has answered with a web page.
+	// chatPause is how long nothing is posted to a chat that has answered with a web page, or with 404.
 	chatPause = 5 * time.Minute
 )
 
@@ -48,7 +48,7 @@ func (s *site) setFault(d destination, f fault) {
 		if d.fault != healthy {
 			d.excused = append(d.excused, span{d.faultSince, now.Add(recovery)})
 		}
-		if d.fault == webPage && d.isChatType() {
+		if (d.fault == webPage || d.fault == notFound) && d.isChatType() {
 			s.chatsResume = now.Add(chatPause)
 		}
 		d.fault, d.faultSince = f, now
