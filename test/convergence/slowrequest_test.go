@@ -19,7 +19,9 @@ func (s *site) drawSlowRequests(a *alert, all []destination) {
 		return
 	}
 	for _, d := range all {
-		if d.takesSingleEvents() {
+		// The connector cannot tell which field of a webhook is its mapped key, so all events keep their order.
+		isOrdered := d.mappedKey && d.entry["Type"] == "webhook"
+		if d.takesSingleEvents() && !isOrdered {
 			key := d.key(a)
 			d.change(func() { d.slowKey = key })
 		}
