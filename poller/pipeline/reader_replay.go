@@ -76,13 +76,13 @@ func (r *reader) countWaiting(rows []*mirror.Row) {
 	}
 }
 
-// wouldSend reports whether the row would be sent now, or after the lookup of its rule.
+// wouldSend reports whether the row would be sent now, or after its hold or the lookup of its rule.
 func (r *reader) wouldSend(a *alert.Alert) bool {
 	r.query.updateElapsed(alert.MillisOf(a.LastModified))
 	candidate := row{Alert: a, watch: new(r.watched.get(a.ID))}
 	r.gatherInputs(&candidate)
 	decision, _ := r.pipeline.policy.Decide(a, candidate.known, &r.query.times)
-	return decision.Action == decide.Send || decision.Action == decide.AwaitLookupBriefly
+	return decision.Action == decide.Send || decision.Action == decide.Hold || decision.Action == decide.AwaitLookupBriefly
 }
 
 // missSweep notes that the running sweep must be repeated after the replay.
@@ -129,7 +129,8 @@ func (r *reader) reportCounted(poll *mirror.Polled) {
 	}
 
 	var until time.Time
-	if r.upToDate() && (!r.awaitsReconcile() || r.replay.missedSweep) {
+	isSweepCounted := !r.awaitsReconcile() || r.replay.missedSweep
+	if r.upToDate() && isSweepCounted && r.handledMutes.isCurrent(r.pipeline.alertMutes()) {
 		until = poll.StartedAt.Add(poll.Interval + maxPollAndDeliveryDelay)
 	}
 	live.mu.Lock()

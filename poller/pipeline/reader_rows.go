@@ -7,6 +7,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/poller/ledger"
+	"scomconnector/poller/mirror"
 )
 
 // row is one alert from SCOM on its way through the reader.
@@ -95,7 +96,7 @@ func (r *reader) handleRow(ctx context.Context, row *row) error {
 		return nil
 	}
 	row.decision, row.next = policy.Decide(row.Alert, row.known, &r.query.times)
-	if r.mustRefresh(row) && r.scheduleReread(row, rereadStaleRow) {
+	if r.mustFollowSweep(row) || r.mustRefresh(row) && r.scheduleReread(row, rereadStaleRow) {
 		return nil
 	}
 	if mayBeHeld {
@@ -104,11 +105,29 @@ func (r *reader) handleRow(ctx context.Context, row *row) error {
 	return r.applyDecision(ctx, row)
 }
 
-// mustRefresh reports whether the alert must be read again before it is sent. It may have entered
-// maintenance mode since its row was read, or may have been deleted, and no poll shows either.
+// mustFollowSweep reports whether a poll has returned a dead server's second alert just after a mute. It
+// is left to the sweep for that mute's end, which decides the first alert before it.
+func (r *reader) mustFollowSweep(row *row) bool {
+	if row.decision.Action != decide.Send || r.query.Window == nil || !r.summaries.MustBeDecidedLast(row.Alert) {
+		return false
+	}
+	isSweepDue := r.awaitsReconcile() || !r.handledMutes.isCurrent(r.query.mutes.mutes)
+	return isSweepDue && r.query.mutes.hasReleased(row.Alert)
+}
+
+// mustRefresh reports whether the alert must be read again before the decision is carried out. Since its
+// row was read, its maintenance mode may have changed or it may have been deleted. No poll shows either.
 func (r *reader) mustRefresh(row *row) bool {
-	isExacting := r.pipeline.policy.InterruptsPeople() || r.pipeline.cfg.UsesMaintenance
-	return r.query.isStale && row.decision.Action == decide.Send && isExacting
+	interruptsPeople, usesMaintenance := r.pipeline.policy.InterruptsPeople(), r.pipeline.cfg.UsesMaintenance
+	switch row.decision.Action {
+	case decide.Send:
+		return r.query.isStale && (interruptsPeople || usesMaintenance)
+	case decide.Skipped, decide.WatchMaintenance: // an older alert's first baseline depends on that mode, and lasts
+		getsBaseline := row.known.Baseline.Kind == ledger.NoBaseline && row.next.Baseline.Kind != ledger.NoBaseline
+		return r.query.isStale && r.query.Origin == mirror.FromStore && usesMaintenance && getsBaseline
+	default:
+		return false
+	}
 }
 
 // applyDecision updates the alert's watch, and then skips, defers or queues the row.

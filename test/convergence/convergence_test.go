@@ -63,6 +63,12 @@ func TestConvergence(t *testing.T) {
 	t.Logf("%d seeds passed, beginning with %d", passed.Load(), first)
 }
 
+// The sweep after a mute must decide a dead server's alerts in order, also if a poll returns the second.
+func TestAPollDoesNotOvertakeTheSweepAfterAMute_Slow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	runStorms(t, 1048)
+}
+
 func runSeed(t *testing.T, seed uint64, byPack bool) {
 	if *onlyStorms {
 		runStorms(t, seed)

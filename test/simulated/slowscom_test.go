@@ -194,3 +194,18 @@ func TestTheAlertsThatWaitForADestinationAreCountedAndListed(t *testing.T) {
 		}
 	})
 }
+
+func TestTheWaitingCountIsNotCalledExactAfterAMuteHasEnded(t *testing.T) {
+	inWorld(t, site{}, func(w *world) {
+		w.pass(time.Minute)
+		w.muteForMinutes(5, onHosts("srv*"))
+		w.raise(20)
+		w.pass(time.Minute)
+		w.lams[0].SetFaults(publishertest.Faults{Status: 503})
+		w.group.Raise(scomtest.Alert{Name: "Of no host"})
+		w.pass(7 * time.Minute)
+		if flow := w.status("primary").Pipelines[0].Flow; flow.Waiting != 21 && !flow.MoreWaiting {
+			t.Errorf("exactly %d wait; want 21, or a count that is not called exact", flow.Waiting)
+		}
+	})
+}
