@@ -6,6 +6,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
+	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/ledger"
 	"scomconnector/poller/rejections"
 )
@@ -16,10 +17,11 @@ type Fate uint8
 
 // The fates, from the least to the greatest.
 const (
-	// FateUnneeded: the alert would not be sent even if it were selected. For example, it is muted,
-	// or older than the first start.
+	// FateUnneeded: the alert is not selected, and would not be sent if it were. For example, it is
+	// muted, or older than the first start.
 	FateUnneeded   Fate = iota
 	FateUnselected      // only the destination's selection keeps the alert from it
+	FateSkipped         // the alert is selected, but is older than the first start
 	FateWithheld        // the settings delay or skip an alert that may be selected
 	FateRejected        // the alert is parked, or is being retried after a rejection
 	FatePending         // the alert is on its way, or the pipeline has yet to decide
@@ -61,8 +63,10 @@ func (p *Pipeline) Fates(hasSwept bool) *Fates {
 	return f
 }
 
-// IsRetrying reports whether any alert is being retried after a rejection.
-func (f *Fates) IsRetrying() bool { return len(f.retrying) > 0 }
+// Retrying returns the alerts that are being retried after a rejection.
+func (f *Fates) Retrying() []alert.ID {
+	return lists.Map(f.retrying, func(r rejections.Alert) alert.ID { return r.ID })
+}
 
 // IsTold reports whether the alert's fate is FateTold. Unlike Of, it evaluates no Filter.
 func (f *Fates) IsTold(id alert.ID) bool {
@@ -105,11 +109,15 @@ func (f *Fates) Of(a *alert.Alert) Fate {
 		decision, _ = outside.Decide(a, known, &f.times)
 	}
 
+	// A change makes an older alert new, but a person who takes it needs no page for that.
+	isTaken := f.times.PredatesFirstStart(a) && (a.ResolutionState != alert.StateNew || a.Owner != "" || a.TicketID != "")
 	switch action := decision.Action; {
 	case action == decide.Send, action == decide.VerifyOlder:
 		return FatePending
-	case action == decide.FilteredOld, action == decide.Filtered && isMuted:
+	case action == decide.FilteredOld, action == decide.Filtered && (isMuted || isTaken):
 		return FateUnneeded
+	case action == decide.Skipped && decision.Outcome != alert.OutcomeAcknowledged:
+		return FateSkipped
 	case action == decide.Filtered && p.policy.HoldEnd(a, &f.times) <= f.times.QueryStart:
 		return FateUnselected
 	}

@@ -145,6 +145,10 @@ func (s *storms) receive(p *recipient, m message, down spans) {
 // held alerts that have been due longest, so it counts none that began after it was written.
 func (s *storms) learn(p *recipient, m message) {
 	held := s.heldAt(p, m.name, m.at)
+	// A new leader that cannot read SCOM knows only how many alerts have waited for this summary.
+	if !slices.ContainsFunc(held, m.mentions) {
+		slices.SortStableFunc(held, func(a, b *stormAlert) int { return p.knowledgeOf(a).toldAt.Compare(p.knowledgeOf(b).toldAt) })
+	}
 	for _, a := range held[:min(m.objects, len(held))] {
 		p.knowledgeOf(a).toldAt = m.at
 	}

@@ -158,8 +158,8 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 // noteAbandoned notes that the sender has not waited for the answer to the events that were stored at this time. r.mu is held.
 func (r *receiver) noteAbandoned(at time.Time) {
 	for _, events := range r.stored {
-		if last := &events[len(events)-1]; last.at.Equal(at) {
-			last.unanswered = true
+		for i := range events { // after a slow request, its repeat may be stored already
+			events[i].unanswered = events[i].unanswered || events[i].at.Equal(at)
 		}
 	}
 }

@@ -24,14 +24,6 @@ func (v *vendorSite) resolveAll() {
 	}
 }
 
-func (v *vendorSite) enterMaintenanceMode(ids []string) {
-	for _, id := range ids {
-		a, _ := v.group.Get(id)
-		a.InMaintenance = true
-		v.group.Raise(a) // unlike Update, this keeps LastModified, as SCOM does
-	}
-}
-
 func TestSilencedAlertsKeepNoOtherInASummary(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	atPagerDuty(t, nil, site{nodes: 1}, func(v *vendorSite) {
@@ -43,7 +35,7 @@ func TestSilencedAlertsKeepNoOtherInASummary(t *testing.T) {
 		}
 		v.wantIncidents("in the storm", time.Minute, 11, 11)
 		v.muteForMinutes(15, v1.MuteSelection{Host: "srv1*"})
-		v.enterMaintenanceMode(ids[4:7])
+		v.setMaintenanceMode(true, ids[4:7])
 		v.group.SetState(ids[7], 250, onCall) // Scheduled
 		v.wantIncidents("when the others are silenced", 11*time.Minute, 12, 12)
 		if held := v.held(ids); !slices.Equal(held, ids[:8]) {

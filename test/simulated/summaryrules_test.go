@@ -88,7 +88,7 @@ func TestABatchDoesNotPageForAlertsThatHaveEnteredMaintenanceMode_Slow(t *testin
 		}
 		v.group.Raise(scomtest.Alert{Name: "later", Severity: scomtest.Warning}) // no poll returns the others again
 		v.wantIncidents("while the fourth batch waits", time.Minute, 13, 11)
-		v.enterMaintenanceMode(last)
+		v.setMaintenanceMode(true, last)
 		v.wantIncidents("afterwards", 4*time.Minute, 13, 11)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording/wordingtest"
@@ -51,7 +52,7 @@ func (s *teamSite) expectUntoldAlarms(when string, want ...string) {
 	}
 }
 
-func TestAlertsThatNoPagerSelectsPageOnce_Slow(t *testing.T) {
+func TestAlertsThatNoPagerSelectsPageOnceAcrossAFailover_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withoutCatchAll(t, site{nodes: 3, node: fewHeartbeats()}, func(s *teamSite) {
 		s.awaitVoters()
@@ -83,11 +84,11 @@ func TestAlertsThatNoPagerSelectsPageOnce_Slow(t *testing.T) {
 		s.raiseOn("dc02", "Disk is full")
 		s.pass(time.Minute)
 		s.wantFinding("with another alert", alert.CauseUntold)
-		s.expectUntoldAlarms("with another alert", "noc trigger")
+		s.expectUntoldAlarms("with another alert", "noc trigger", "noc resolve", "noc trigger")
 
 		s.change(s.leader(), `"Computers": ["noc1", "noc2"]`, teamSelections["noc"])
 		s.wantFinding("with a catch-all", "")
-		s.expectUntoldAlarms("with a catch-all", "noc trigger", "noc resolve")
+		s.expectUntoldAlarms("with a catch-all", "noc trigger", "noc resolve", "noc trigger", "noc resolve")
 	})
 }
 
@@ -128,16 +129,75 @@ func TestExcusedAlertsThatNoPagerHasAreNoFault(t *testing.T) {
 	})
 }
 
-func TestTheAlarmAboutAGapEndsAfterAQuietHour_Slow(t *testing.T) {
-	testmain.SkipUnlessReal(t)
+func TestTheAlarmAboutAGapNamesEachAlertAndEndsWithTheLast(t *testing.T) {
 	withoutCatchAll(t, site{}, func(s *teamSite) {
-		id := s.raiseOn("dc01", "Replication has stopped")
+		first := s.raiseOn("dc01", "Replication has stopped")
 		s.pass(3 * time.Minute)
-		s.group.SetState(id, int(alert.StateAcknowledged), onCall)
-		s.pass(64 * time.Minute)
-		s.expectUntoldAlarms("within the hour", "noc trigger")
+		second := s.raiseOn("dc02", "Disk is full")
+		s.pass(6 * time.Minute)
+		s.expectUntoldAlarms("with a second alert", "noc trigger", "noc trigger")
+		if events := s.pagers["noc"].Received(); !strings.Contains(string(events[len(events)-1].Body), "Disk is full") {
+			t.Errorf("got %s, want the second alert's name", events[len(events)-1].Body)
+		}
+
+		s.group.SetState(first, int(alert.StateAcknowledged), onCall)
+		s.group.SetState(second, scomtest.Closed, onCall)
+		s.pass(time.Minute)
+		s.expectUntoldAlarms("without alerts", "noc trigger", "noc trigger", "noc resolve")
+	})
+}
+
+func TestTheAlarmAboutAGapFollowsMaintenanceMode(t *testing.T) {
+	withoutCatchAll(t, site{}, func(s *teamSite) {
+		id := s.group.Raise(scomtest.Alert{Name: "Down", Severity: scomtest.Error, PrincipalName: "dc01.contoso.corp", InMaintenance: true})
 		s.pass(3 * time.Minute)
-		s.expectUntoldAlarms("after the hour", "noc trigger", "noc resolve")
+		s.setMaintenanceMode(false, []string{id})
+		s.pass(3*time.Minute + 30*time.Second)
+		s.expectUntoldAlarms("after maintenance mode", "noc trigger")
+		s.setMaintenanceMode(true, []string{id})
+		s.pass(time.Minute + 30*time.Second)
+		s.expectUntoldAlarms("in maintenance mode again", "noc trigger", "noc resolve")
+	})
+}
+
+// addPager adds a pager that selects the hosts dc*, and returns its receiver.
+func (s *teamSite) addPager() (_ *publishertest.PagerDuty, stop func()) {
+	pager := publishertest.NewPagerDuty(teamsRoutingKey)
+	stop = s.serve("late:80", pager.Receiver)
+	s.change(s.leader(), `"Destinations": [`, `"Destinations": [{"Name": "late", "Type": "pagerduty", "Url": "http://late:80", `+
+		`"RoutingKey": "plain:`+teamsRoutingKey+`", "Computers": ["dc*"], "Filter": "!inMaintenance"},`)
+	return pager, stop
+}
+
+func TestAnAlertRemainsUntoldIfANewPagerSkipsIt(t *testing.T) {
+	withoutCatchAll(t, site{}, func(s *teamSite) {
+		s.raiseOn("dc01", "Replication has stopped")
+		s.pass(10 * time.Minute)
+		pager, stop := s.addPager()
+		defer stop()
+		s.pass(2 * time.Minute)
+		s.expectUntoldAlarms("with the new pager", "noc trigger")
+		if got := fmt.Sprint(pager.Incidents()); !strings.Contains(got, "Replication has stopped") {
+			t.Errorf("the new pager has %s, want the alarm with the alert's name", got)
+		}
+	})
+}
+
+func TestANewPagerKnowsThePresentMaintenanceModeOfOlderAlerts(t *testing.T) {
+	withoutCatchAll(t, site{}, func(s *teamSite) {
+		left := s.group.Raise(scomtest.Alert{Name: "Has left", PrincipalName: "dc01.contoso.corp", InMaintenance: true})
+		entered := s.group.Raise(scomtest.Alert{Name: "Has entered", PrincipalName: "dc02.contoso.corp"})
+		s.pass(10 * time.Minute)
+		s.setMaintenanceMode(false, []string{left})
+		s.setMaintenanceMode(true, []string{entered})
+		pager, stop := s.addPager()
+		defer stop()
+		s.pass(time.Minute)
+		s.setMaintenanceMode(false, []string{entered})
+		s.pass(2 * time.Minute)
+		if got := fmt.Sprint(pager.Incidents()); strings.Contains(got, "Has left") || !strings.Contains(got, "Has entered") {
+			t.Errorf("got %s, want only the alert whose maintenance mode has ended since", got)
+		}
 	})
 }
 
@@ -156,8 +216,10 @@ func TestAPagerThatRejectsACriticalAlertIsPagedAboutIt(t *testing.T) {
 	for name, c := range map[string]struct {
 		rejectedText string
 		isParked     bool
+		storeBytes   int
 	}{
 		"parked":                    {rejectedText: "poison", isParked: true},
+		"parked, with a full cache": {rejectedText: "poison", isParked: true, storeBytes: 1},
 		"retried":                   {rejectedText: "poison"},
 		"the alarm quotes the name": {rejectedText: "Database is offline"},
 	} {
@@ -165,6 +227,7 @@ func TestAPagerThatRejectsACriticalAlertIsPagedAboutIt(t *testing.T) {
 			entry := printedRecipe(t, "pagerduty")
 			entry["Alarms"] = false
 			withRecipe(t, entry, site{lams: noLAM}, func(v *vendorSite) {
+				v.adjust = func(o *daemon.Options) { o.StoreBytes = c.storeBytes } // from the restart on
 				v.pager.SetFaults(publishertest.Faults{RejectIf: func(event []byte) bool { return strings.Contains(string(event), c.rejectedText) }})
 				id := v.group.Raise(scomtest.Alert{Name: "Database is offline", Description: "poison", Severity: scomtest.Error})
 				if v.pass(20 * time.Second); c.isParked {
@@ -201,8 +264,11 @@ func TestAFirstStartExcusesAnUnselectedAlertUnlessDataWasLost(t *testing.T) {
 					rig.WriteSecret(t, w.folder("primary"), settings.RestoredFileName, "")
 				}
 				w.raise(1)
+				taken := w.group.Raise(scomtest.Alert{Name: "Taken", Severity: scomtest.Error})
 				w.pass(10 * time.Minute)
 				w.start("primary")
+				w.pass(time.Minute)
+				w.group.SetState(taken, 248, onCall) // Assigned to Engineering
 				w.pass(3 * time.Minute)
 				if got := fmt.Sprint(pager.Incidents()); strings.Contains(got, untoldAlarm) != isLost {
 					t.Errorf("got the incidents %s; want the alarm: %t", got, isLost)

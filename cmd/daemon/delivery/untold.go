@@ -3,15 +3,16 @@ package delivery
 import (
 	"cmp"
 	"context"
+	"iter"
 	"maps"
 	"slices"
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/mirror"
@@ -23,6 +24,8 @@ const (
 	// untoldDelay is how long an alert may be untold before it is reported. A pager may need that
 	// long to notice that the alert's object has joined one of its SCOM groups.
 	untoldDelay = 2 * time.Minute
+	// suspectRereadInterval is how often a suspect is read again, to see its maintenance mode.
+	suspectRereadInterval = 30 * time.Second
 	// missingAlertDelay is the pause before an alert that a refresh has not returned is tried again.
 	missingAlertDelay = 10 * time.Minute
 	// The pause between two checks is untoldPauseFactor times as long as a check, within these limits.
@@ -37,26 +40,29 @@ const (
 type untoldWatcher struct {
 	*Runner
 	suspects map[alert.ID]suspect
-	// lastGapAt is when an unselected alert was last reported, or may have been by the previous leader.
-	lastGapAt time.Time
+	// grewAt is when an alert last joined those that are reported.
+	grewAt time.Time
 	// hasConcluded is set once a check has had all the facts.
 	hasConcluded bool
 
 	cfg          *settings.Cluster // from which the fields below derive
 	pagers       []settings.Destination
-	selections   []string
 	hasGaps      bool
 	globalFilter *normalise.Normaliser
 }
 
-// suspect is an alert whose last definite fate was FateUnselected or FateRejected.
+// suspect is an alert that no pager has, apart from its maintenance mode.
 type suspect struct {
-	title       string
-	raisedAt    time.Time
-	rejectedBy  []string  // pipelines
-	dueAt       time.Time // when it is reported
-	isPending   bool      // a pager has yet to decide, or to deliver
-	isConfirmed bool      // a refreshed row has had such a fate too
+	title         string
+	raisedAt      time.Time
+	fate          pipeline.Fate // the last definite one: FateUnselected, FateSkipped or FateRejected
+	rejectedBy    []string      // pipelines
+	dueAt         time.Time     // when it is reported
+	rereadAt      time.Time     // earliest time at which it is read again
+	inMaintenance bool          // that excuses it, but ends without any change that a poll shows
+	isPending     bool          // a pager has yet to decide, or to deliver
+	isMissing     bool          // the last refresh has not returned it
+	isConfirmed   bool          // a refreshed row has had such a fate too
 }
 
 // pagerFates are the fates at one pager's pipeline.
@@ -68,7 +74,7 @@ type pagerFates struct {
 
 // watchUntold keeps Runner.untold up to date until ctx ends.
 func (r *Runner) watchUntold(ctx context.Context) {
-	w := &untoldWatcher{Runner: r, suspects: map[alert.ID]suspect{}, lastGapAt: time.Now()}
+	w := &untoldWatcher{Runner: r, suspects: map[alert.ID]suspect{}}
 	defer r.untold.Store(new(health.Untold))
 	w.publish(false)
 	for pause := minUntoldPause; retry.Sleep(ctx, pause); {
@@ -88,7 +94,7 @@ func (w *untoldWatcher) check(ctx context.Context) (took time.Duration) {
 		return 0
 	}
 
-	isComplete := w.scan(all, pagers)
+	isComplete := w.scan(ctx, all, pagers)
 	took = time.Since(began)
 	w.confirm(ctx, all, pagers)
 	w.publish(isComplete && !slices.ContainsFunc(pagers, func(p pagerFates) bool { return !p.hasSwept }))
@@ -103,9 +109,6 @@ func (w *untoldWatcher) readSettings() error {
 	}
 	pagers := cfg.Pagers()
 	selections := lists.Unique(slices.Sorted(slices.Values(lists.Map(pagers, settings.Destination.SelectionText))))
-	if w.cfg != nil && !slices.Equal(selections, w.selections) { // the operator may have closed the gap
-		w.lastGapAt = time.Time{}
-	}
 
 	// Pagers that all select alike, such as the instances of one Alertmanager, count as one.
 	w.hasGaps = len(selections) > 1 && !slices.ContainsFunc(cfg.AlertPipelines(), func(d settings.Destination) bool {
@@ -119,7 +122,6 @@ func (w *untoldWatcher) readSettings() error {
 	}
 	w.cfg = cfg
 	w.pagers = pagers
-	w.selections = selections
 	return nil
 }
 
@@ -140,13 +142,16 @@ func (w *untoldWatcher) pagerFates() (all []pagerFates, allRun bool) {
 }
 
 // scan judges the cached alerts, and reports whether no untold alert can have escaped it.
-func (w *untoldWatcher) scan(all *mirror.Mirror, pagers []pagerFates) (isComplete bool) {
+func (w *untoldWatcher) scan(ctx context.Context, all *mirror.Mirror, pagers []pagerFates) (isComplete bool) {
 	open, coverage := all.OpenAlerts()
 	isComplete = coverage >= mirror.CoversCritical
 	isInherited := w.untold.Load().IsInherited
-	hasRejections := func(p pagerFates) bool { return p.IsRetrying() || len(w.state.ParkedList(p.name)) > 0 }
-	if len(w.suspects) == 0 && !w.hasGaps && !isInherited && !slices.ContainsFunc(pagers, hasRejections) {
-		return isComplete
+	known := w.knownCandidates(pagers)
+	if len(known) == 0 && !w.hasGaps && !isInherited {
+		return true
+	}
+	if !isComplete && !w.hasGaps { // only rejected alerts matter, and their IDs are known
+		open, isComplete = readAlerts(ctx, all, known)
 	}
 
 	unseen := maps.Clone(w.suspects)
@@ -158,29 +163,68 @@ func (w *untoldWatcher) scan(all *mirror.Mirror, pagers []pagerFates) (isComplet
 		}
 	}
 	for id, s := range unseen {
-		if isComplete || !s.isConfirmed {
+		if isComplete || s.isMissing {
 			delete(w.suspects, id)
 		}
 	}
 	return isComplete && !mayHideCause
 }
 
+// knownCandidates returns the suspects, and the alerts that a pager has rejected.
+func (w *untoldWatcher) knownCandidates(pagers []pagerFates) []alert.ID {
+	ids := slices.Collect(maps.Keys(w.suspects))
+	for _, p := range pagers {
+		ids = append(ids, p.Retrying()...)
+		ids = append(ids, lists.Map(w.state.ParkedList(p.name), func(e state.Parked) alert.ID { return e.Version.ID })...)
+	}
+	return ids
+}
+
+// readAlerts reads the alerts from SCOM, and reports whether it could read all.
+func readAlerts(ctx context.Context, all *mirror.Mirror, ids []alert.ID) (_ iter.Seq[*alert.Alert], isComplete bool) {
+	var alerts []*alert.Alert
+	for some := range slices.Chunk(lists.Unique(ids), alert.MaxQueryIDs) {
+		refreshed, err := all.Refresh(ctx, some)
+		if err != nil {
+			return slices.Values(alerts), false
+		}
+		for _, row := range refreshed.Rows {
+			if a := row.Unpack(new(alert.Alert)).Alert; a != nil {
+				alerts = append(alerts, a)
+			}
+		}
+	}
+	return slices.Values(alerts), true
+}
+
 // judge adds, updates or removes the alert's suspect, and returns the alert's fate at the site.
 func (w *untoldWatcher) judge(a *alert.Alert, pagers []pagerFates) pipeline.Fate {
 	s, isSuspect := w.suspects[a.ID]
-	fate, rejectedBy := w.fateOf(a, pagers)
+	isInherited := w.untold.Load().IsInherited
+	withoutMaintenance := *a
+	withoutMaintenance.InMaintenance = false
+	fate, rejectedBy := w.fateOf(&withoutMaintenance, pagers)
+	// A pager that is added for an untold alert skips it as older, so it remains untold.
+	remainsUntold := fate == pipeline.FateSkipped && (isSuspect || isInherited)
+
 	switch {
-	case fate == pipeline.FatePending && isSuspect:
+	case fate == pipeline.FatePending && isSuspect && !a.InMaintenance:
 		s.isPending = true
-	case fate == pipeline.FateRejected, fate == pipeline.FateUnselected:
-		s.title = v1.AlertTitle(a.Name, normalise.HostOf(a), a.ID.String())
-		s.raisedAt = a.TimeAdded
-		s.rejectedBy = rejectedBy
-		s.isPending = false
+	case fate == pipeline.FateRejected, fate == pipeline.FateUnselected, remainsUntold:
 		// The previous leader has waited already, and the status must not turn green in between.
-		if !isSuspect && !w.untold.Load().IsInherited {
+		if !isSuspect && !isInherited || s.inMaintenance {
 			s.dueAt = time.Now().Add(untoldDelay)
 		}
+		s.title = v1.AlertTitle(a.Name, normalise.HostOf(a), a.ID.String())
+		s.raisedAt = a.TimeAdded
+		s.fate = fate
+		s.rejectedBy = rejectedBy
+		s.inMaintenance = a.InMaintenance
+		s.isPending = false
+		s.isConfirmed = s.isConfirmed && !a.InMaintenance
+	case a.InMaintenance:
+		delete(w.suspects, a.ID)
+		return pipeline.FateUnneeded
 	default:
 		delete(w.suspects, a.ID)
 		return fate
@@ -189,20 +233,26 @@ func (w *untoldWatcher) judge(a *alert.Alert, pagers []pagerFates) pipeline.Fate
 	return fate
 }
 
-// fateOf returns the alert's fate at the site, and the pipelines that have rejected it.
+// fateOf returns the alert's fate at the site, and the pipelines that have rejected it. The fate is
+// FateSkipped only if an earlier pager has seen the alert as new, and has not selected it.
 func (w *untoldWatcher) fateOf(a *alert.Alert, pagers []pagerFates) (fate pipeline.Fate, rejectedBy []string) {
-	if a.Severity != alert.Error || a.InMaintenance || a.Closed() {
+	if a.Severity != alert.Error || a.Closed() {
 		return pipeline.FateUnneeded, nil
 	}
 	if slices.ContainsFunc(pagers, func(p pagerFates) bool { return p.IsTold(a.ID) }) {
 		return pipeline.FateTold, nil
 	}
+	isUnselected := false
 	for _, p := range pagers {
 		own := p.Of(a)
 		fate = max(fate, own)
+		isUnselected = isUnselected || own == pipeline.FateUnselected
 		if own == pipeline.FateRejected {
 			rejectedBy = append(rejectedBy, p.name)
 		}
+	}
+	if fate == pipeline.FateSkipped && !isUnselected {
+		return pipeline.FateUnneeded, nil
 	}
 	if fate != pipeline.FateUnselected {
 		return fate, rejectedBy
@@ -219,7 +269,7 @@ func (w *untoldWatcher) fateOf(a *alert.Alert, pagers []pagerFates) (fate pipeli
 func (w *untoldWatcher) due() (ids []alert.ID) {
 	now := time.Now()
 	for id, s := range w.suspects {
-		if s.isConfirmed || !s.isPending && !now.Before(s.dueAt) {
+		if s.isConfirmed || !s.isPending && !s.inMaintenance && !s.isMissing && !now.Before(s.dueAt) {
 			ids = append(ids, id)
 		}
 	}
@@ -229,27 +279,41 @@ func (w *untoldWatcher) due() (ids []alert.ID) {
 	return ids
 }
 
-// confirm reads the newest due suspects from SCOM, once each. The cache shows neither that an object
-// has just entered maintenance mode, nor that an alert was deleted.
+// toReread returns the suspects for one query: first the newest that are yet to be reported, and then
+// those that were read longest ago.
+func (w *untoldWatcher) toReread() []alert.ID {
+	now := time.Now()
+	ids := w.due()
+	ids = lists.Filter(ids[:min(len(ids), alert.MaxQueryIDs)], func(id alert.ID) bool { return !w.suspects[id].isConfirmed })
+
+	var again []alert.ID
+	for id, s := range w.suspects {
+		if (s.isConfirmed || s.inMaintenance || s.isMissing) && !now.Before(s.rereadAt) {
+			again = append(again, id)
+		}
+	}
+	slices.SortFunc(again, func(a, b alert.ID) int { return w.suspects[a].rereadAt.Compare(w.suspects[b].rereadAt) })
+	return append(ids, again[:min(len(again), alert.MaxQueryIDs-len(ids))]...)
+}
+
+// confirm reads some suspects from SCOM. The cache shows neither that maintenance mode has just begun or
+// ended, nor that an alert was deleted.
 func (w *untoldWatcher) confirm(ctx context.Context, all *mirror.Mirror, pagers []pagerFates) {
-	due := w.due()
-	ids := lists.Filter(due[:min(len(due), alert.MaxQueryIDs)], func(id alert.ID) bool { return !w.suspects[id].isConfirmed })
+	ids := w.toReread()
 	if len(ids) == 0 {
 		return
 	}
-	refreshed, err := all.Refresh(ctx, ids)
-	if err != nil { // the next check tries again
+	alerts, isComplete := readAlerts(ctx, all, ids)
+	if !isComplete { // the next check tries again
 		return
 	}
 
 	returned := map[alert.ID]*alert.Alert{}
 	var unknownRules []alert.WorkflowRef
-	for _, row := range refreshed.Rows {
-		if a := row.Unpack(new(alert.Alert)).Alert; a != nil {
-			returned[a.ID] = a
-			if w.hasGaps && w.globalFilter.Wants(a) != w.globalFilter.SurelyWants(a) {
-				unknownRules = append(unknownRules, a.WorkflowRef())
-			}
+	for a := range alerts {
+		returned[a.ID] = a
+		if w.hasGaps && w.globalFilter.Wants(a) != w.globalFilter.SurelyWants(a) {
+			unknownRules = append(unknownRules, a.WorkflowRef())
 		}
 	}
 	if len(unknownRules) > 0 { // no pipeline looks up the rule of an alert that it excludes anyway
@@ -261,17 +325,29 @@ func (w *untoldWatcher) confirm(ctx context.Context, all *mirror.Mirror, pagers 
 		if a != nil {
 			w.judge(a, pagers)
 		}
-		if s, isSuspect := w.suspects[id]; isSuspect {
-			s.isConfirmed = a != nil && !s.isPending
-			s.dueAt = time.Now().Add(missingAlertDelay)
-			w.suspects[id] = s
+		s, isSuspect := w.suspects[id]
+		if !isSuspect {
+			continue
 		}
+
+		now := time.Now()
+		wasConfirmed := s.isConfirmed
+		s.isMissing = a == nil
+		s.isConfirmed = !s.isMissing && (wasConfirmed || !s.isPending && !s.inMaintenance && !now.Before(s.dueAt))
+		s.rereadAt = now.Add(suspectRereadInterval)
+		if s.isMissing {
+			s.rereadAt = now.Add(missingAlertDelay)
+		}
+		if s.isConfirmed && !wasConfirmed && w.hasConcluded {
+			w.grewAt = now
+		}
+		w.suspects[id] = s
 	}
 }
 
 // publish stores the result of a check. isConclusive is whether that has had all the facts.
 func (w *untoldWatcher) publish(isConclusive bool) {
-	var untold health.Untold
+	untold := health.Untold{GrewAt: w.grewAt}
 	due := w.due()
 	for _, id := range due {
 		s := w.suspects[id]
@@ -283,17 +359,12 @@ func (w *untoldWatcher) publish(isConclusive bool) {
 		if len(untold.Titles) < maxUntoldTitles {
 			untold.Titles = append(untold.Titles, s.title)
 		}
-		if len(s.rejectedBy) == 0 {
-			untold.HasUnselected = true
-			w.lastGapAt = time.Now()
-		}
+		untold.HasUnselected = untold.HasUnselected || s.fate == pipeline.FateUnselected
 	}
 
 	isConclusive = isConclusive && (untold.Count > 0 || len(due) == 0)
 	w.hasConcluded = w.hasConcluded || isConclusive
 	untold.IsInherited = !w.hasConcluded && slices.ContainsFunc(w.state.ActivePipelines(), health.HasUntoldAlarm)
-	// Alerts keep coming and going in a gap, which must page only once.
-	isGapQuiet := !w.hasGaps || time.Since(w.lastGapAt) >= decide.QuietInterval
-	untold.IsOver = isConclusive && untold.Count == 0 && isGapQuiet
+	untold.IsOver = isConclusive && untold.Count == 0
 	w.untold.Store(&untold)
 }

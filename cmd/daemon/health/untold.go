@@ -3,6 +3,7 @@ package health
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alarms"
@@ -17,11 +18,12 @@ const untoldAlarmKind = "nobody-told"
 // Untold describes the open Critical alerts that no pager has. The zero value says nothing.
 type Untold struct {
 	Count         int
-	Titles        []string // of the newest few
-	RejectedBy    []string // the pipelines that have rejected any of them
-	HasUnselected bool     // no pager selects some of them
-	IsInherited   bool     // the alarm is open, and no check in this term has had all the facts
-	IsOver        bool     // the alarm may be cleared
+	Titles        []string  // of the newest few
+	RejectedBy    []string  // the pipelines that have rejected any of them
+	HasUnselected bool      // no pager selects some of them
+	GrewAt        time.Time // when an alert last joined them
+	IsInherited   bool      // the alarm is open, and no check in this term has had all the facts
+	IsOver        bool      // the alarm may be cleared
 }
 
 // HasUntoldAlarm reports whether the alarm about untold alerts may be open at the pipeline's destination.
@@ -56,6 +58,7 @@ func (u Untold) Alarms(pipeline string, open []string) []alarms.Alarm {
 	alarm := alarms.Alarm{
 		Kind:            untoldAlarmKind,
 		Raised:          u.Count > 0,
+		ChangedAt:       u.GrewAt,
 		DestinationOnly: slices.Contains(u.RejectedBy, pipeline),
 		Headline:        row.Headline.Fill(wording.Facts{}),
 		ClearedText:     row.AlarmCleared.Fill(wording.Facts{}),
