@@ -147,10 +147,17 @@ func TestTheAlarmAboutAGapNamesEachAlertAndEndsWithTheLast(t *testing.T) {
 	})
 }
 
+// leavePollsBehind raises a later alert, so that no poll returns the present ones any more.
+func (s *teamSite) leavePollsBehind() {
+	s.pass(5 * time.Minute)
+	s.raiseOn("iis08", "Site is down")
+	s.pass(2 * time.Minute)
+}
+
 func TestTheAlarmAboutAGapFollowsMaintenanceMode(t *testing.T) {
 	withoutCatchAll(t, site{}, func(s *teamSite) {
 		id := s.group.Raise(scomtest.Alert{Name: "Down", Severity: scomtest.Error, PrincipalName: "dc01.contoso.corp", InMaintenance: true})
-		s.pass(3 * time.Minute)
+		s.leavePollsBehind()
 		s.setMaintenanceMode(false, []string{id})
 		s.pass(3*time.Minute + 30*time.Second)
 		s.expectUntoldAlarms("after maintenance mode", "noc trigger")
@@ -187,7 +194,7 @@ func TestANewPagerKnowsThePresentMaintenanceModeOfOlderAlerts(t *testing.T) {
 	withoutCatchAll(t, site{}, func(s *teamSite) {
 		left := s.group.Raise(scomtest.Alert{Name: "Has left", PrincipalName: "dc01.contoso.corp", InMaintenance: true})
 		entered := s.group.Raise(scomtest.Alert{Name: "Has entered", PrincipalName: "dc02.contoso.corp"})
-		s.pass(10 * time.Minute)
+		s.leavePollsBehind()
 		s.setMaintenanceMode(false, []string{left})
 		s.setMaintenanceMode(true, []string{entered})
 		pager, stop := s.addPager()
