@@ -243,7 +243,7 @@ func (r *reader) skipRow(ctx context.Context, row *row) error {
 		return nil
 	case decide.Duplicate:
 		counter = r.counters.duplicate
-		if err := r.onDuplicate(ctx, row); err != nil {
+		if err := r.onDuplicate(row); err != nil {
 			return err
 		}
 	case decide.CoveredByInFlight:
@@ -289,7 +289,7 @@ func (r *reader) skipRow(ctx context.Context, row *row) error {
 
 // onDuplicate rebuilds the watch of an alert that an earlier pipeline may have sent. It also has the
 // entry committed if that has changed without a new version, as when a mute postpones a reminder.
-func (r *reader) onDuplicate(ctx context.Context, row *row) error {
+func (r *reader) onDuplicate(row *row) error {
 	r.updateWatch(row)
 	if row.known.InFlight || row.Closed() || row.next.Last == row.committed {
 		return nil
