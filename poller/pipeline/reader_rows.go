@@ -144,7 +144,8 @@ func (r *reader) applyDecision(ctx context.Context, row *row) error {
 
 	switch action := row.decision.Action; {
 	case action != decide.Send && action != decide.RecordOnly:
-		return r.skipRow(ctx, row)
+		r.skipRow(row)
+		return nil
 	case action == decide.Send && r.shouldDeferEnd(row) && r.scheduleReread(row, rereadDeferredEnd):
 		return nil
 	case !row.tracked && !r.capacity.admit(row.Alert, r.query.start):
@@ -228,24 +229,22 @@ func (r *reader) addRecordOnly(ctx context.Context, row *row) error {
 
 // skipRow does the bookkeeping for a row whose version is neither sent nor recorded as sent:
 // it counts the row, and schedules a reread where the decision may change later.
-func (r *reader) skipRow(ctx context.Context, row *row) error {
+func (r *reader) skipRow(row *row) {
 	decision := row.decision
 	counter := r.counters.older
 	switch decision.Action {
 	case decide.Hold:
 		r.startHold(row)
-		return nil
+		return
 	case decide.AwaitLookupBriefly, decide.AwaitLookup:
-		return nil
+		return
 	case decide.VerifyOlder:
 		counter.Inc()
 		r.scheduleReread(row, rereadOlderRow)
-		return nil
+		return
 	case decide.Duplicate:
 		counter = r.counters.duplicate
-		if err := r.onDuplicate(row); err != nil {
-			return err
-		}
+		r.onDuplicate(row)
 	case decide.CoveredByInFlight:
 		counter = r.counters.filtered
 		r.updateWatch(row)
@@ -284,18 +283,16 @@ func (r *reader) skipRow(ctx context.Context, row *row) error {
 	} else {
 		r.endWait(row)
 	}
-	return nil
 }
 
 // onDuplicate rebuilds the watch of an alert that an earlier pipeline may have sent. It also has the
 // entry committed if that has changed without a new version, as when a mute postpones a reminder.
-func (r *reader) onDuplicate(row *row) error {
+func (r *reader) onDuplicate(row *row) {
 	r.updateWatch(row)
 	if row.known.InFlight || row.Closed() || row.next.Last == row.committed {
-		return nil
+		return
 	}
 	r.batcher.addCorrection(row.next.Last)
-	return nil
 }
 
 // startHold schedules the alert to be read again when its hold (Config.Hold) ends.
