@@ -30,7 +30,7 @@ type Flags struct {
 	// Restored is set if the destination has started with FirstStart "now" after a known loss of
 	// data. It is cleared when an operator confirms the loss.
 	Restored bool
-	// Skipped is only used by nodes of an earlier release, which count the skipped alerts in it.
+	// Skipped is part of the stored format, in which it counts skipped alerts. Nothing acts on it.
 	Skipped int
 	// SelectionChecksum is the checksum of the Filter, Groups and Computers with which the pipeline
 	// last started, or 0 if it had none of them.
@@ -97,7 +97,6 @@ func (f Flags) Merge(other Flags) Flags {
 	f.ReconcileFails = f.ReconcileFails || other.ReconcileFails
 	f.Restored = f.Restored || other.Restored
 	f.Vanished = max(f.Vanished, other.Vanished)
-	f.Skipped = max(f.Skipped, other.Skipped)
 	f.SelectionChecksum = cmp.Or(f.SelectionChecksum, other.SelectionChecksum)
 	f.KnownAlert = cmp.Or(f.KnownAlert, other.KnownAlert)
 	f.Consoles = Union(f.Consoles, other.Consoles)
