@@ -192,6 +192,30 @@ func TestASlowRequestDelaysNoOtherAlert(t *testing.T) {
 	}
 }
 
+func TestAFailureDoesNotWaitForASlowRequest(t *testing.T) {
+	for _, slowStatus := range []int{http.StatusOK, http.StatusServiceUnavailable} {
+		runInBubble(t, "the slow one ends with "+http.StatusText(slowStatus), func(t *testing.T) {
+			h := &timedHook{respond: func(_ ticket, number int) int {
+				switch number {
+				case 2:
+					return respondAfter(slowLatency, slowStatus)
+				case 3:
+					return respondAfter(usualLatency, http.StatusTooManyRequests)
+				}
+				return respondAfter(usualLatency, http.StatusOK)
+			}}
+			r := beginWithHook(t, h, nil)
+			for n := range 4 {
+				h.wantPrompt(r, n, 0)
+			}
+			r.pass(time.Minute)
+			if got, s := len(h.of(2)), r.p.Status(); got != 2 || s.Undelivered > 0 {
+				t.Errorf("got %d requests for the failed alert and %d undelivered events, want 2 and none", got, s.Undelivered)
+			}
+		})
+	}
+}
+
 func TestASlowRetryDelaysNoOtherAlert(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		h := &timedHook{respond: func(e ticket, _ int) int {

@@ -288,6 +288,9 @@ func (s *sender) finishDelivery(ctx context.Context, w work, attempt postAttempt
 			if err := s.waitWithBacklog(ctx, attempt.outage); err != nil {
 				return err
 			}
+			if err := s.finishLateResponses(ctx); err != nil {
+				return err
+			}
 		}
 		if attempt, err = s.postNext(ctx, events); err != nil {
 			return err

@@ -12,7 +12,11 @@ import (
 // The sender continues meanwhile, so a slow request delays only its own incident. The pacer keeps an
 // event until the sender has settled it. That holds back the cursor, and the incident's later events.
 //
-// After a failure, the sender awaits all requests, and then posts a single event until that succeeds.
+// After a failure, the sender posts a single event until that succeeds. Slow requests continue meanwhile.
+
+// failureGatherTime is how long the other responses are awaited after a failure. Requests that fail
+// together then count as one failure.
+const failureGatherTime = time.Second
 
 // response is the result of posting some events.
 type response struct {
@@ -56,20 +60,42 @@ func (g *requestGroup) hasIncident(events ...alert.Event) bool {
 	return false
 }
 
-// collect merges the first response with all that have arrived. It awaits the others too if awaitsAll
-// is set, or once a post has failed.
-func (g *requestGroup) collect(first response, awaitsAll bool) response {
-	all := []response{first}
-	for {
-		last := &all[len(all)-1]
-		i := slices.IndexFunc(g.events, func(e alert.Event) bool { return e.ID == last.events[0].ID })
-		g.events = slices.Delete(g.events, i, i+1)
-		awaitsAll = awaitsAll || last.delivery.Err != nil
-		if len(g.events) == 0 || len(g.responses) == 0 && !awaitsAll {
+// collect merges the first response with all that have arrived, or that follow a failure closely.
+func (g *requestGroup) collect(first response) response {
+	all := []response{g.finish(first)}
+	for len(g.responses) > 0 {
+		all = append(all, g.finish(<-g.responses))
+	}
+	if !slices.ContainsFunc(all, func(r response) bool { return r.delivery.Err != nil }) {
+		return mergeResponses(all)
+	}
+
+	timeout := time.After(failureGatherTime)
+	for len(g.events) > 0 {
+		select {
+		case r := <-g.responses:
+			all = append(all, g.finish(r))
+		case <-timeout:
 			return mergeResponses(all)
 		}
-		all = append(all, <-g.responses)
 	}
+	return mergeResponses(all)
+}
+
+// awaitAll merges the responses of all running requests. There must be at least one.
+func (g *requestGroup) awaitAll() response {
+	var all []response
+	for len(g.events) > 0 {
+		all = append(all, g.finish(<-g.responses))
+	}
+	return mergeResponses(all)
+}
+
+// finish removes the request from the group, and returns its response.
+func (g *requestGroup) finish(r response) response {
+	i := slices.IndexFunc(g.events, func(e alert.Event) bool { return e.ID == r.events[0].ID })
+	g.events = slices.Delete(g.events, i, i+1)
+	return r
 }
 
 // mergeResponses returns the response to a batch of all the events. Its first event is the one whose
@@ -118,13 +144,10 @@ func outweighs(failure, other *alert.Outage) bool {
 // onPostResponse commits the results of the first posts that have finished. Of the failed events,
 // it keeps one and returns the others to the pacer, where urgent events can overtake them.
 func (s *sender) onPostResponse(ctx context.Context, first response) error {
-	r := s.posts.collect(first, false)
-	attempt, err := s.finishPost(ctx, r, nil)
+	r := s.posts.collect(first)
+	attempt, err := s.finishOverlapping(ctx, r)
 	if err != nil {
 		return err
-	}
-	for i := range attempt.remaining {
-		attempt.remaining[i].WasPosted = true
 	}
 	kept := min(len(attempt.remaining), 1)
 	defer s.settle(r.events, attempt.remaining[kept:])
@@ -132,9 +155,30 @@ func (s *sender) onPostResponse(ctx context.Context, first response) error {
 	return s.finishDelivery(ctx, work{}, attempt)
 }
 
+// finishOverlapping is finishPost for requests that have run beside the sender.
+func (s *sender) finishOverlapping(ctx context.Context, r response) (postAttempt, error) {
+	attempt, err := s.finishPost(ctx, r, nil)
+	for i := range attempt.remaining {
+		attempt.remaining[i].WasPosted = true
+	}
+	return attempt, err
+}
+
+// finishLateResponses processes the responses that have arrived during the pause after a failure. Their
+// failures are part of that one, and their events return to the pacer.
+func (s *sender) finishLateResponses(ctx context.Context) error {
+	if len(s.posts.responses) == 0 {
+		return nil
+	}
+	r := s.posts.collect(<-s.posts.responses)
+	attempt, err := s.finishOverlapping(ctx, r)
+	s.settle(r.events, attempt.remaining)
+	return err
+}
+
 // onRetryResponse commits the results of the retries that have finished, and continues with the next.
 func (s *sender) onRetryResponse(ctx context.Context, first response) error {
-	down, err := s.finishRetry(ctx, s.retries.collect(first, false))
+	down, err := s.finishRetry(ctx, s.retries.collect(first))
 	s.reportRetrying()
 	if down || err != nil {
 		return err
@@ -158,7 +202,7 @@ func (s *sender) awaitIncidents(ctx context.Context, events ...alert.Event) (err
 func (s *sender) awaitRequests() {
 	for _, g := range []*requestGroup{&s.posts, &s.retries} {
 		if len(g.events) > 0 {
-			s.processResponse(g.collect(<-g.responses, true))
+			s.processResponse(g.awaitAll())
 		}
 	}
 }

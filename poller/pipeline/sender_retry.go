@@ -126,7 +126,7 @@ func (s *sender) retryEvents(ctx context.Context, events []alert.Event) (mustWai
 	s.startRequests(ctx, &s.retries, events)
 	// New events must neither overtake nor replace those that have only waited for an outage to end.
 	if _, rejected := s.retryQueue.Rejected(0); rejected < s.retryQueue.EventCount() {
-		return s.finishRetry(ctx, s.retries.collect(<-s.retries.responses, true))
+		return s.finishRetry(ctx, s.retries.awaitAll())
 	}
 	return true, nil
 }
