@@ -30,6 +30,7 @@ type Store struct {
 	free   []int32 // indexes of the empty slots
 	bytes  int
 	victim int // the slots before this index were searched for a row that is not Critical
+	sample int // index of the slot that displaceOlder has looked at last
 
 	lastQuery queryNumber
 	running   []queryNumber // oldest first
@@ -38,9 +39,9 @@ type Store struct {
 
 	listedBy queryNumber            // first query of the last complete pass; zero if the Store may have gaps
 	missing  map[alert.ID]time.Time // since when passes have not listed these stored alerts
-	// The last query that began before some gap arose: of unknown rows, of a row that did not fit, and
-	// of a Critical row that did not fit. Only a pass that begins later fills the gap.
-	gap, overflow, criticalOverflow queryNumber
+	// The last query that began before some gap arose: of unknown rows, and of a row that did not fit.
+	// Only a pass that begins later fills the gap.
+	gap, overflow queryNumber
 }
 
 // queryNumber counts the queries in the order of their start.
@@ -58,7 +59,7 @@ type Coverage uint8
 // The coverages, from the least to the most.
 const (
 	CoversSome     Coverage = iota
-	CoversCritical          // other alerts have not fitted
+	CoversCritical          // others have not fitted. If Critical alerts alone fill the Store, it has the newer ones
 	CoversAll
 )
 
@@ -94,7 +95,7 @@ func (s *Store) coverage() Coverage {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.maxBytes == 0, s.listedBy <= max(s.gap, s.criticalOverflow), len(s.missing) > 0:
+	case s.maxBytes == 0, s.listedBy <= s.gap, len(s.missing) > 0:
 		return CoversSome
 	case s.listedBy <= s.overflow:
 		return CoversCritical
@@ -194,11 +195,8 @@ func (s *Store) set(next slot) {
 
 	for s.bytes > s.maxBytes {
 		s.overflow = s.lastQuery
-		switch {
-		case r.severity != alert.Error:
-			s.remove(i)
-		case !s.displaceOne():
-			s.criticalOverflow = s.lastQuery
+		hasMadeRoom := r.severity == alert.Error && (s.displaceOne() || s.displaceOlder(r))
+		if !hasMadeRoom {
 			s.remove(i)
 		}
 	}
@@ -213,6 +211,23 @@ func (s *Store) displaceOne() bool {
 		}
 	}
 	return false
+}
+
+// displaceOlder removes the oldest of the next few rows if it is older than r, and reports whether it was.
+// A search of all rows would make a pass quadratic.
+func (s *Store) displaceOlder(r *Row) bool {
+	const sampleSize = 16
+	oldest := r
+	for range sampleSize {
+		s.sample = (s.sample + 1) % len(s.slots)
+		if other := s.slots[s.sample].row; other != nil && other.LastModified < oldest.LastModified {
+			oldest = other
+		}
+	}
+	if oldest != r {
+		s.remove(s.index[oldest.ID])
+	}
+	return oldest != r
 }
 
 func (s *Store) remove(i int32) {

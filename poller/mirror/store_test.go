@@ -10,11 +10,11 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// rowsOf makes a row of each word. Its first letter is the alert, and a capital is Critical. A word with a
-// minus is a close.
+// rowsOf makes a row of each word. Its first letter is the alert, and a capital is Critical. A digit
+// is its time, and a word with a minus is a close.
 func rowsOf(words string) (rows []*Row) {
 	for word := range strings.FieldsSeq(words) {
-		a := alert.Alert{ID: alert.ID{strings.ToLower(word)[0]}, Name: word}
+		a := alert.Alert{ID: alert.ID{strings.ToLower(word)[0]}, Name: word, LastModified: time.Unix(int64(word[1]), 0)}
 		if word[0] < 'a' {
 			a.Severity = alert.Error
 		}
@@ -61,7 +61,7 @@ func TestTheStoreKnowsWhatItHasAndWhatItMayLack(t *testing.T) {
 		"all fits again":       {func(s *Store) { s.list("a1 b1 c1 d1"); s.read("a-"); s.list("b1 c1 d1") }, "b1 c1 d1", CoversAll},
 		"Critical displaces":   {func(s *Store) { s.list("A1 b1 c1 D1 E1") }, "A1 D1 E1", CoversCritical},
 		"a fall makes room":    {func(s *Store) { s.list("A1 B1 c1 D1"); s.read("a2 E1") }, "B1 D1 E1", CoversCritical},
-		"too many Critical":    {func(s *Store) { s.list("A1 B1 C1 D1") }, "A1 B1 C1", CoversSome},
+		"too many Critical":    {func(s *Store) { s.list("A3 B2 C4 D1"); s.read("E5") }, "A3 C4 E5", CoversCritical},
 		"the account is blind": {func(s *Store) { s.list("a1"); s.list(""); s.list("") }, "a1", CoversSome},
 		"it sees again":        {func(s *Store) { s.list("a1"); s.list(""); s.list("a1") }, "a1", CoversAll},
 		"a close explains it":  {func(s *Store) { s.list("a1 b1"); s.list("b1"); s.read("a-") }, "b1", CoversAll},

@@ -147,6 +147,27 @@ func TestTheAlarmAboutAGapNamesEachAlertAndEndsWithTheLast(t *testing.T) {
 	})
 }
 
+func TestAGapIsFoundAndClearedWhileCriticalAlertsFillTheCache(t *testing.T) {
+	withoutCatchAll(t, site{}, func(s *teamSite) {
+		for range 20 {
+			s.raiseOn("iis08", "Site is down")
+		}
+		s.adjust = func(o *daemon.Options) { o.StoreBytes = 3000 }
+		s.stop("primary")
+		s.start("primary")
+		s.pass(3 * time.Minute)
+
+		id := s.raiseOn("dc01", "Replication has stopped")
+		s.pass(3 * time.Minute)
+		s.expectUntoldAlarms("with a gap", "noc trigger")
+		s.stop("primary")
+		s.group.SetState(id, scomtest.Closed, onCall)
+		s.start("primary")
+		s.pass(4 * time.Minute)
+		s.expectUntoldAlarms("after the close", "noc trigger", "noc resolve")
+	})
+}
+
 // leavePollsBehind raises a later alert, so that no poll returns the present ones any more.
 func (s *teamSite) leavePollsBehind() {
 	s.pass(5 * time.Minute)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
@@ -141,41 +140,55 @@ func (w *untoldWatcher) pagerFates() (all []pagerFates, allRun bool) {
 	return all, true
 }
 
-// scan judges the cached alerts, and reports whether no untold alert can have escaped it.
+// scan judges the cached alerts, and the known candidates that the cache lacks. It reports whether no untold
+// alert can have escaped it.
 func (w *untoldWatcher) scan(ctx context.Context, all *mirror.Mirror, pagers []pagerFates) (isComplete bool) {
 	open, coverage := all.OpenAlerts()
-	isComplete = coverage >= mirror.CoversCritical
 	isInherited := w.untold.Load().IsInherited
-	known := w.knownCandidates(pagers)
-	if len(known) == 0 && !w.hasGaps && !isInherited {
+	unseen := w.knownCandidates(pagers)
+	if len(unseen) == 0 && !w.hasGaps && !isInherited {
 		return true
 	}
-	if !isComplete && !w.hasGaps { // only rejected alerts matter, and their IDs are known
-		open, isComplete = readAlerts(ctx, all, known)
+
+	mayHideCause := false // the inherited alarm may be about an alert that a pager has yet to reject again
+	judgeAll := func(alerts iter.Seq[*alert.Alert]) {
+		for a := range alerts {
+			delete(unseen, a.ID)
+			if w.judge(a, pagers) == pipeline.FatePending && isInherited {
+				mayHideCause = true
+			}
+		}
+	}
+	judgeAll(open)
+	if coverage != mirror.CoversAll {
+		uncached, hasReadAll := readAlerts(ctx, all, slices.Collect(maps.Keys(unseen)))
+		judgeAll(uncached)
+		if !hasReadAll {
+			return false
+		}
+	}
+	for id := range unseen {
+		delete(w.suspects, id)
 	}
 
-	unseen := maps.Clone(w.suspects)
-	mayHideCause := false // the inherited alarm may be about an alert that a pager has yet to reject again
-	for a := range open {
-		delete(unseen, a.ID)
-		if w.judge(a, pagers) == pipeline.FatePending && isInherited {
-			mayHideCause = true
-		}
-	}
-	for id, s := range unseen {
-		if isComplete || s.isMissing {
-			delete(w.suspects, id)
-		}
-	}
-	return isComplete && !mayHideCause
+	// Without gaps, only rejected alerts matter, and their IDs are known.
+	isCovered := coverage >= mirror.CoversCritical || !w.hasGaps
+	return isCovered && !mayHideCause
 }
 
 // knownCandidates returns the suspects, and the alerts that a pager has rejected.
-func (w *untoldWatcher) knownCandidates(pagers []pagerFates) []alert.ID {
-	ids := slices.Collect(maps.Keys(w.suspects))
+func (w *untoldWatcher) knownCandidates(pagers []pagerFates) map[alert.ID]bool {
+	ids := map[alert.ID]bool{}
+	for id := range w.suspects {
+		ids[id] = true
+	}
 	for _, p := range pagers {
-		ids = append(ids, p.Retrying()...)
-		ids = append(ids, lists.Map(w.state.ParkedList(p.name), func(e state.Parked) alert.ID { return e.Version.ID })...)
+		for _, id := range p.Retrying() {
+			ids[id] = true
+		}
+		for _, parked := range w.state.ParkedList(p.name) {
+			ids[parked.Version.ID] = true
+		}
 	}
 	return ids
 }
@@ -183,7 +196,7 @@ func (w *untoldWatcher) knownCandidates(pagers []pagerFates) []alert.ID {
 // readAlerts reads the alerts from SCOM, and reports whether it could read all.
 func readAlerts(ctx context.Context, all *mirror.Mirror, ids []alert.ID) (_ iter.Seq[*alert.Alert], isComplete bool) {
 	var alerts []*alert.Alert
-	for some := range slices.Chunk(lists.Unique(ids), alert.MaxQueryIDs) {
+	for some := range slices.Chunk(ids, alert.MaxQueryIDs) {
 		refreshed, err := all.Refresh(ctx, some)
 		if err != nil {
 			return slices.Values(alerts), false
