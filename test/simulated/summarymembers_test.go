@@ -70,6 +70,20 @@ func TestTheEndOfAMuteDoesNotPageForAlertsOfASentSummary_Slow(t *testing.T) {
 	})
 }
 
+func TestAMuteCountsTheAlertsOfASummaryThatItsEndPagesAgain(t *testing.T) {
+	atPagerDuty(t, recipe{"RemindMinutes": 3}, site{nodes: 1}, func(v *vendorSite) {
+		v.raiseStorm(30)
+		v.pass(time.Minute)
+		v.muteForMinutes(6, v1.MuteSelection{Host: "srv*"})
+		v.resolveAll()
+		v.wantIncidents("during the mute", 5*time.Minute, 11, 0)
+		if got := v1.HeldBackText(v.status("primary").Mutes...); got != "30 alerts held back" {
+			v.t.Errorf("got %q, want all 30", got)
+		}
+		v.wantIncidents("after the mute", 2*time.Minute, 22, 11)
+	})
+}
+
 func TestASummaryIsNotRemindedUnlessOneOfItsAlertsWouldBe_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	for name, silence := range map[string]func(v *vendorSite, ids []string){
