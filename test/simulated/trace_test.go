@@ -226,7 +226,7 @@ func TestWhyWasNobodyWoken_Slow(t *testing.T) {
 				w.pass(4 * time.Minute)
 				return id, id
 			}, "Delivered late",
-			"Moogsoft accepted it at TT, 1 min after it was raised. It was read at TT, and waited 45 s in this destination's queue. " +
+			"Moogsoft accepted it at TT, 1 min after it was raised. It was read at TT, and waited 30 s in this destination's queue. " +
 				"Do: compare the number of alerts at that time with `MaxRequestsPerMinute`, and check how fast the destination responds.",
 		},
 		"4 the only LAM is away": {
@@ -234,12 +234,12 @@ func TestWhyWasNobodyWoken_Slow(t *testing.T) {
 				w.lams[0].SetFaults(publishertest.Faults{Status: 502})
 				w.raise(1)
 				w.pass(30 * time.Second)
-				w.group.Raise(disk("sql07.contoso.com"))
+				id := w.group.Raise(disk("sql07.contoso.com"))
 				w.pass(time.Minute)
-				return "sql07", "no id"
-			}, "No match",
-			"Every word must be part of the alert's host, name, object or ID. Do: use fewer words, or search for the alert's ID from the SCOM console, " +
-				"which also queries SCOM",
+				return "sql07", id
+			}, "Waiting",
+			"Not delivered to Moogsoft yet: the destination is down. It was read from SCOM, and is in this destination's queue. " +
+				"Moogsoft has been down since TT: LAM lam1 is unavailable (HTTP 502 Bad Gateway).",
 		},
 		"9 in SCOM, and not read yet": {
 			quick, func(w *world) (string, string) {

@@ -60,7 +60,9 @@ func TestJiraAndNtfyGetNoRulesAlertAtTheEndOfAMuteWithMonitors_Slow(t *testing.T
 
 func TestANewPageDoesNotWaitBehindAStormThatHasClosed_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
-	withRecipe(t, printedRecipe(t, "ntfy"), site{}, func(v *vendorSite) {
+	entry := printedRecipe(t, "ntfy")
+	entry["SummariseAfter"] = 0 // all alerts queue, and the last one does not wait in a batch
+	withRecipe(t, entry, site{}, func(v *vendorSite) {
 		var storm []string
 		for range 60 {
 			storm = append(storm, v.group.Raise(diskFull))
