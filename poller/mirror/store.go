@@ -213,21 +213,18 @@ func (s *Store) displaceOne() bool {
 	return false
 }
 
-// displaceOlder removes the oldest of the next few rows if it is older than r, and reports whether it was.
+// displaceOlder removes one of the next few rows that is older than r, and reports whether there was one.
 // A search of all rows would make a pass quadratic.
 func (s *Store) displaceOlder(r *Row) bool {
-	const sampleSize = 16
-	oldest := r
+	const sampleSize = 4
 	for range sampleSize {
 		s.sample = (s.sample + 1) % len(s.slots)
-		if other := s.slots[s.sample].row; other != nil && other.LastModified < oldest.LastModified {
-			oldest = other
+		if other := s.slots[s.sample].row; other != nil && other.LastModified < r.LastModified {
+			s.remove(int32(s.sample))
+			return true
 		}
 	}
-	if oldest != r {
-		s.remove(s.index[oldest.ID])
-	}
-	return oldest != r
+	return false
 }
 
 func (s *Store) remove(i int32) {

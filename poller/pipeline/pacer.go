@@ -38,6 +38,7 @@ type pacer struct {
 
 	mu           sync.Mutex // guards all below
 	order        order
+	batch        batch         // the one that the sender has taken last
 	corrections  []ledger.Last // these need no request, and may overtake the waiting items
 	waiting      []pacerItem   // in the order in which they were read, but see placeOf
 	waitingBytes int           // total size of the waiting events
@@ -95,18 +96,20 @@ func newPacer(p *Pipeline, f *inFlight) *pacer {
 	return c
 }
 
-// take returns the work that may be done now. If there is none, ready is signalled when there may be.
+// take returns the work that may be done now, which is valid until the next call. If there is none, ready
+// is signalled when there may be.
 func (c *pacer) take() (w work, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	defer retry.Wake(c.taken)
+	c.batch.recycle()
 	if len(c.waiting) == 0 {
 		return work{}, false
 	}
 	paceDelay := max(c.pipeline.pace.Delay(), time.Until(c.spacedUntil))
 	wait := max(paceDelay, time.Until(c.restOfPollAt))
 	if wait == 0 || c.waiting[0].event == nil {
-		if w := c.fillBatch(&batch{}, wait == 0); !w.batch.empty() || w.result != nil {
+		if w := c.fillBatch(&c.batch, wait == 0); !w.batch.empty() || w.result != nil {
 			retry.Wake(c.ready)
 			return w, true
 		}
@@ -194,7 +197,7 @@ func (c *pacer) observe(item pacerItem) {
 // chooseOldest fills the batch in the order of reading, up to a second version of an alert.
 func (c *pacer) chooseOldest(b *batch) {
 	maxEvents, maxBytes := c.batchLimits()
-	seen := map[alert.ID]bool{}
+	seen := make(map[alert.ID]bool, min(len(c.waiting), maxEvents))
 	size := 0
 	for i := range c.waiting {
 		item := &c.waiting[i]
@@ -325,6 +328,7 @@ func (c *pacer) finishBatch(b *batch) (result *pollResult) {
 		switch {
 		case item.choice == chosen:
 			c.waitingBytes -= len(item.event.Body)
+			b.originals = append(b.originals, item.event)
 		case item.result != nil && len(remaining) == 0:
 			result = item.result
 		case item.recordOnly != nil && !mustWait:

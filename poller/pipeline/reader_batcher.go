@@ -1,7 +1,6 @@
 package pipeline
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"time"
@@ -74,8 +73,10 @@ func (b *batcher) buffer() []byte { return b.scratch[:0] }
 func (b *batcher) addEvent(body []byte, v alert.Version, facts alert.Facts) *alert.Event {
 	facts.ReadAt = alert.MillisOf(time.Now())
 	b.scratch = body
-	b.staged.event = &alert.Event{Version: v, Facts: facts, Body: bytes.Clone(body)}
-	return b.staged.event
+	e := spareEvents.Get().(*alert.Event)
+	*e = alert.Event{Version: v, Facts: facts, Body: append(e.Body[:0], body...)}
+	b.staged.event = e
+	return e
 }
 
 // flushIfFull wakes the sender if a whole batch waits. sharers is how many pipelines get the same rows.
