@@ -1,6 +1,7 @@
 package convergence
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"regexp"
@@ -148,13 +149,13 @@ func (p *recipient) unread() (messages []message) {
 	p.change(func() { arrivals = slices.Clone(p.arrivals[p.read:]) })
 	p.read += len(arrivals)
 
-	titles := map[string]string{} // by key, because a resolve has no title
+	titles := map[string]string{} // by key, because a resolve ends its incident whatever its title
 	for key, m := range p.incidents {
 		titles[key] = m.title
 	}
 	for _, e := range arrivals {
-		if e.title == "" {
-			e.title = titles[e.key]
+		if e.closes && !p.showsEnds {
+			e.title = cmp.Or(titles[e.key], e.title)
 		}
 		titles[e.key] = e.title
 		if m, ok := parseMessage(e); ok {
