@@ -48,9 +48,6 @@ type Row struct {
 	ID    ID     // set if the ID could be decoded, even with Err
 	Raw   []byte // the row's JSON; only with Err; valid only until the callback returns
 	Err   error
-	// Checksum is equal for two rows of one process only if all their fields are. It is zero unless the
-	// alert is open, and comes from a mirror.
-	Checksum uint64
 }
 
 // Response describes a response from SCOM that was read completely.

@@ -135,8 +135,11 @@ func (r *Row) Unpack(into *alert.Alert) alert.Row {
 			rest = rest[n:]
 		}
 	}
-	return alert.Row{Alert: into, ID: r.ID, Checksum: r.checksum}
+	return alert.Row{Alert: into, ID: r.ID}
 }
+
+// Checksum is equal for two rows only if all their fields are. It is zero unless the alert is open.
+func (r *Row) Checksum() uint64 { return r.checksum }
 
 func (r *Row) isUndecodable() bool { return r.rare != nil && r.rare.undecodable != nil }
 

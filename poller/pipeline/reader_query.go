@@ -91,22 +91,25 @@ func (r *reader) decideOrCount(ctx context.Context, rows []*mirror.Row, isLast f
 // out and returns the rows for which isLast is true, unless that is nil.
 func (r *reader) decideRows(ctx context.Context, rows []*mirror.Row, isLast func(*alert.Alert) bool) (postponed []*mirror.Row, err error) {
 	for _, packed := range rows {
-		row := packed.Unpack(&r.unpacked)
 		if r.query.IsSweep() {
-			r.reconciler.markSeen(row.ID)
+			r.reconciler.markSeen(packed.ID)
 		}
 		if r.replay.hasCounted {
-			r.pipeline.live.waiting.remove(row.ID)
+			r.pipeline.live.waiting.remove(packed.ID)
+		}
+		if r.skipIfStillFiltered(packed) {
+			continue
 		}
 
-		switch {
+		switch row := packed.Unpack(&r.unpacked); {
 		case row.Err != nil:
 			err = r.parkUndecodable(ctx, row)
 		case isLast != nil && isLast(row.Alert):
 			postponed = append(postponed, packed)
 		default:
 			r.query.updateElapsed(alert.MillisOf(row.Alert.LastModified))
-			err = r.processUnlessUnchanged(ctx, row)
+			err = r.processRow(ctx, row.Alert)
+			r.rememberIfFiltered(packed)
 		}
 		if err != nil {
 			return nil, err

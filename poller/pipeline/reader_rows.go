@@ -27,23 +27,22 @@ type row struct {
 	noWorkflow bool // the row is sent without the fields of its rule or monitor
 }
 
-// processUnlessUnchanged is processRow, but only counts a row that the Filter has already excluded
-// exactly as it is. With many teams, nearly all rows of a reconcile are of that kind.
-func (r *reader) processUnlessUnchanged(ctx context.Context, returned alert.Row) error {
-	a := returned.Alert
-	if r.watched.renewIfUnchanged(a.ID, returned.Checksum, alert.MillisOf(r.query.start)) && r.hasNoOtherInputs(a.ID) {
-		r.counters.filtered.Inc()
-		return nil
+// skipIfStillFiltered only counts a row that the Filter has already excluded exactly as it is, and reports
+// whether it was one. With many teams, nearly all rows of a reconcile are of that kind.
+func (r *reader) skipIfStillFiltered(packed *mirror.Row) bool {
+	isUnchanged := r.watched.renewIfUnchanged(packed.ID, packed.Checksum(), alert.MillisOf(r.query.start))
+	if !isUnchanged || !r.hasNoOtherInputs(packed.ID) {
+		return false
 	}
+	r.counters.filtered.Inc()
+	return true
+}
 
-	if err := r.processRow(ctx, a); err != nil {
-		return err
+// rememberIfFiltered prepares skipIfStillFiltered, after processRow has decided the row.
+func (r *reader) rememberIfFiltered(packed *mirror.Row) {
+	if row := &r.currentRow; row.decision.Action == decide.Filtered && row.next == (ledger.Entry{}) {
+		r.watched.setChecksum(packed.ID, packed.Checksum())
 	}
-	row := &r.currentRow
-	if returned.Checksum != 0 && row.decision.Action == decide.Filtered && row.next == (ledger.Entry{}) {
-		r.watched.setChecksum(a.ID, returned.Checksum)
-	}
-	return nil
 }
 
 // hasNoOtherInputs reports whether the fields of an alert's row alone decide that it is filtered out.

@@ -101,7 +101,7 @@ type watched struct {
 // filteredRow is the last row of an alert that is only filtered out.
 type filteredRow struct {
 	seenAt   alert.Millis
-	checksum uint64 // see alert.Row; zero if the next row must be evaluated in any case
+	checksum uint64 // see mirror.Row; zero if the next row must be evaluated in any case
 }
 
 func newWatched(p *Pipeline) watched {
