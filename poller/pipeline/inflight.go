@@ -31,9 +31,9 @@ type inFlightEntry struct {
 	// being sent. The alert is then already open at the destination.
 	hasUnsentUpdate bool
 	eventKinds      eventKinds
-	newestBatch     uint64 // sequence number of the newest version's batch
-	// withdrawnUpTo is the sequence number of the last batch in which this alert's events are
-	// withdrawn. A withdrawn event is not posted, unless it closes or resolves the alert.
+	newestSeq       uint64 // sequence number of the newest version in the queue
+	// withdrawnUpTo is the sequence number of this alert's last withdrawn event. A withdrawn event is
+	// not posted, unless it closes or resolves the alert.
 	withdrawnUpTo uint64
 	// unsentEnd is a closed or resolved version that is committed without being sent, because the
 	// alert was not open at the destination. It is nil if there is none.
@@ -91,7 +91,7 @@ func (f *inFlight) get(id alert.ID) (inFlightEntry, bool) {
 // getUnlessWithdrawn is like get, but also returns false if the newest version is withdrawn.
 func (f *inFlight) getUnlessWithdrawn(id alert.ID) (inFlightEntry, bool) {
 	entry, ok := f.get(id)
-	return entry, ok && entry.newestBatch > entry.withdrawnUpTo
+	return entry, ok && entry.newestSeq > entry.withdrawnUpTo
 }
 
 // newest returns the alert's newest version in flight, even if that version is withdrawn.
@@ -100,16 +100,15 @@ func (f *inFlight) newest(id alert.ID) (alert.Version, bool) {
 	return entry.newest, ok
 }
 
-// add registers a version that will be committed without being sent. seq is the sequence number of
-// its batch.
+// add registers a version that will be committed without being sent. seq is its sequence number.
 func (f *inFlight) add(last ledger.Last, seq uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.byAlert[last.ID] = f.entryWith(last.Version, last.Severity, seq, eventSummary{})
 }
 
-// addEvent registers an event in batch seq, and the severity that it leaves in the ledger. requested
-// is true if an operator has requested the event with the send command.
+// addEvent registers an event with its sequence number, and the severity that it leaves in the ledger.
+// requested is true if an operator has requested the event with the send command.
 func (f *inFlight) addEvent(e *alert.Event, severity alert.Severity, seq uint64, requested bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -131,7 +130,7 @@ func (f *inFlight) entryWith(v alert.Version, severity alert.Severity, seq uint6
 	}
 	entry.newest = v
 	entry.severity = severity
-	entry.newestBatch = seq
+	entry.newestSeq = seq
 	entry.subject = s
 	entry.count++
 	f.versionCount++
@@ -176,7 +175,7 @@ func (f *inFlight) withdraw(id alert.ID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if entry, ok := f.byAlert[id]; ok {
-		entry.withdrawnUpTo = entry.newestBatch
+		entry.withdrawnUpTo = entry.newestSeq
 		f.byAlert[id] = entry
 	}
 }

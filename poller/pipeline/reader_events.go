@@ -76,7 +76,7 @@ func (r *reader) annotateEvent(event *alert.Event, row *row, requested bool) {
 	}
 	if policy.WithdrawsWaiting() {
 		event.Requested = requested
-		event.Batch = r.batcher.currentSeq()
+		event.Seq = r.batcher.currentSeq()
 	}
 	if r.pipeline.ranksEvents() {
 		event.Facts.Name = cmp.Or(event.Facts.Name, row.Name) // names take turns, even without a Record

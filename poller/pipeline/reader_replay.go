@@ -37,7 +37,7 @@ func (r *reader) isBlocked() bool {
 // isPaused reports whether rows are only counted.
 func (r *reader) isPaused() bool { return r.replay.isPaused || r.isBlocked() }
 
-// pauseIfStuck pauses the reader if err says that the sender takes no more batches.
+// pauseIfStuck pauses the reader if err says that the sender takes no more events.
 func (r *reader) pauseIfStuck(err error) {
 	if errors.Is(err, errStuck) {
 		r.pause()

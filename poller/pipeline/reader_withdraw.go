@@ -63,7 +63,7 @@ func (r *reader) waitsToPage(id alert.ID) bool {
 // dropIfWithdrawn reports whether the event is withdrawn, and if so removes it from the versions in
 // flight. If an earlier attempt to post it is recorded in the delivered map, that entry stays.
 func (p *Pipeline) dropIfWithdrawn(e *alert.Event, f *inFlight) bool {
-	if entry, _ := f.get(e.ID); e.Batch == 0 || e.Batch > entry.withdrawnUpTo || p.policy.IsEndState(e.State) {
+	if entry, _ := f.get(e.ID); e.Seq == 0 || e.Seq > entry.withdrawnUpTo || p.policy.IsEndState(e.State) {
 		return false
 	}
 	p.discard(f, e.Version)
