@@ -222,16 +222,20 @@ func (c *pacer) settle(settled settlement) {
 	if _, ok := settled[c.lastChosen]; ok {
 		c.spacedUntil = time.Time{}
 	}
-	c.postingCount -= len(settled)
 	for i := range c.waiting {
 		item := &c.waiting[i]
 		if item.choice != posting {
 			continue
 		}
-		if returned, ok := settled[item.event.ID]; returned != nil {
+		returned, isSettled := settled[item.event.ID]
+		if !isSettled {
+			continue
+		}
+		c.postingCount--
+		if returned != nil {
 			item.event = returned
 			item.choice = undecided
-		} else if ok {
+		} else {
 			c.waitingBytes -= len(item.event.Body)
 			*item = pacerItem{}
 		}
