@@ -217,12 +217,17 @@ func (s *Store) displaceOne() bool {
 // A search of all rows would make a pass quadratic.
 func (s *Store) displaceOlder(r *Row) bool {
 	const sampleSize = 4
-	for range sampleSize {
+	for compared := 0; compared < sampleSize; { // r itself is stored, so not all slots are empty
 		s.sample = (s.sample + 1) % len(s.slots)
-		if other := s.slots[s.sample].row; other != nil && other.LastModified < r.LastModified {
+		other := s.slots[s.sample].row
+		if other == nil {
+			continue
+		}
+		if other.LastModified < r.LastModified {
 			s.remove(int32(s.sample))
 			return true
 		}
+		compared++
 	}
 	return false
 }

@@ -140,6 +140,12 @@ func TestTheAlarmAboutAGapNamesEachAlertAndEndsWithTheLast(t *testing.T) {
 			t.Errorf("got %s, want the second alert's name", events[len(events)-1].Body)
 		}
 
+		s.group.SetScope(func(*scomtest.Alert) bool { return false })
+		s.pass(30 * time.Second) // the suspects are read once
+		s.group.SetScope(nil)
+		s.pass(time.Minute)
+		s.expectUntoldAlarms("after one empty response", "noc trigger", "noc trigger")
+
 		s.group.SetState(first, int(alert.StateAcknowledged), onCall)
 		s.group.SetState(second, scomtest.Closed, onCall)
 		s.pass(time.Minute)

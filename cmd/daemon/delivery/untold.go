@@ -25,9 +25,9 @@ const (
 	untoldDelay = 2 * time.Minute
 	// suspectRereadInterval is how often a suspect is read again, to see its maintenance mode.
 	suspectRereadInterval = 30 * time.Second
-	// missingAlertDelay is the pause before an alert that a refresh has not returned is tried again.
+	// missingAlertDelay is the pause before an alert that two refreshes have not returned is tried again.
 	missingAlertDelay = 10 * time.Minute
-	// The pause between two checks is untoldPauseFactor times as long as a check, within these limits.
+	// The pause between two checks is untoldPauseFactor times as long as a scan, within these limits.
 	minUntoldPause, maxUntoldPause = 15 * time.Second, 5 * time.Minute
 	untoldPauseFactor              = 200
 	// maxUntoldTitles is how many alerts the finding and the alarm name.
@@ -43,6 +43,7 @@ type untoldWatcher struct {
 	grewAt time.Time
 	// hasConcluded is set once a check has had all the facts.
 	hasConcluded bool
+	scanTime     time.Duration // how long the last scan of the cache took
 
 	cfg          *settings.Cluster // from which the fields below derive
 	pagers       []settings.Destination
@@ -64,6 +65,11 @@ type suspect struct {
 	isConfirmed   bool          // a refreshed row has had such a fate too
 }
 
+// isDue reports whether the suspect has been untold for long enough, and nothing excuses it.
+func (s suspect) isDue(now time.Time) bool {
+	return !s.isPending && !s.inMaintenance && !s.isMissing && !now.Before(s.dueAt)
+}
+
 // pagerFates are the fates at one pager's pipeline.
 type pagerFates struct {
 	*pipeline.Fates
@@ -77,27 +83,26 @@ func (r *Runner) watchUntold(ctx context.Context) {
 	defer r.untold.Store(new(health.Untold))
 	w.publish(false)
 	for pause := minUntoldPause; retry.Sleep(ctx, pause); {
-		pause = min(max(untoldPauseFactor*w.check(ctx), minUntoldPause), maxUntoldPause)
+		w.check(ctx)
+		pause = min(max(untoldPauseFactor*w.scanTime, minUntoldPause), maxUntoldPause)
 	}
 }
 
-// check updates the suspects, and publishes the result. It returns how long it has computed.
-func (w *untoldWatcher) check(ctx context.Context) (took time.Duration) {
-	began := time.Now()
+// check updates the suspects, and publishes the result.
+func (w *untoldWatcher) check(ctx context.Context) {
+	w.scanTime = 0
 	all := w.allAlerts.Load()
 	if all == nil || w.readSettings() != nil {
-		return 0
+		return
 	}
 	pagers, allRun := w.pagerFates()
 	if !allRun {
-		return 0
+		return
 	}
 
 	isComplete := w.scan(ctx, all, pagers)
-	took = time.Since(began)
 	w.confirm(ctx, all, pagers)
 	w.publish(isComplete && !slices.ContainsFunc(pagers, func(p pagerFates) bool { return !p.hasSwept }))
-	return took
 }
 
 // readSettings updates the fields that derive from the settings.
@@ -159,7 +164,9 @@ func (w *untoldWatcher) scan(ctx context.Context, all *mirror.Mirror, pagers []p
 			}
 		}
 	}
+	began := time.Now()
 	judgeAll(open)
+	w.scanTime = time.Since(began)
 	if coverage != mirror.CoversAll {
 		uncached, hasReadAll := readAlerts(ctx, all, slices.Collect(maps.Keys(unseen)))
 		judgeAll(uncached)
@@ -282,7 +289,7 @@ func (w *untoldWatcher) fateOf(a *alert.Alert, pagers []pagerFates) (fate pipeli
 func (w *untoldWatcher) due() (ids []alert.ID) {
 	now := time.Now()
 	for id, s := range w.suspects {
-		if s.isConfirmed || !s.isPending && !s.inMaintenance && !s.isMissing && !now.Before(s.dueAt) {
+		if s.isConfirmed || s.isDue(now) {
 			ids = append(ids, id)
 		}
 	}
@@ -345,10 +352,11 @@ func (w *untoldWatcher) confirm(ctx context.Context, all *mirror.Mirror, pagers 
 
 		now := time.Now()
 		wasConfirmed := s.isConfirmed
+		isGone := s.isMissing && a == nil // a single incomplete response must not end the alarm
 		s.isMissing = a == nil
-		s.isConfirmed = !s.isMissing && (wasConfirmed || !s.isPending && !s.inMaintenance && !now.Before(s.dueAt))
+		s.isConfirmed = !isGone && (wasConfirmed || s.isDue(now))
 		s.rereadAt = now.Add(suspectRereadInterval)
-		if s.isMissing {
+		if isGone {
 			s.rereadAt = now.Add(missingAlertDelay)
 		}
 		if s.isConfirmed && !wasConfirmed && w.hasConcluded {
