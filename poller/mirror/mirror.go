@@ -1,7 +1,7 @@
 // Package mirror does all the reading of alerts and events for the pipelines. The leader has one
 // Mirror for each selection of SCOM groups, and each pipeline follows one through a Feed (feed.go).
 //
-// Three kinds of queries run side by side, so that none waits for another:
+// Three kinds of queries run side by side, so that no regular poll waits for a slow query:
 //
 //   - Polls (poller.go) return the changes. One poller serves all feeds that are up to date. Feeds
 //     that are behind get a poller of their own, until they have caught up.

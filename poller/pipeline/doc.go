@@ -31,7 +31,7 @@
 // A rejected event is retried or parked (set aside for an operator) as the package rejections
 // decides (sender_retry.go), while other events continue. While the destination is certainly down,
 // the sender waits (sender_outage.go). The reader then only counts the changes, and reads them again
-// afterwards (reader_replay.go).
+// afterwards (reader_replay.go). A pager's reader first fills the pacer.
 //
 // SCOM may return a row up to half a minute after the row's timestamp. Three things handle that.
 // The cursor stays Config.SettleDelay behind the console's clock. Full reads begin Config.Overlap

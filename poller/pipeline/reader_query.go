@@ -177,5 +177,5 @@ func (r *reader) queryByID(ctx context.Context, q idQuery) (result idResult, err
 	return result, cmp.Or(err, decideErr)
 }
 
-// maxBurstDuration returns how long queries by ID may run back to back before the next poll.
+// maxBurstDuration returns how long queries by ID may run back to back in one step.
 func (r *reader) maxBurstDuration() time.Duration { return max(r.pollInterval/4, 250*time.Millisecond) }

@@ -107,9 +107,9 @@ func newReconciler(p *Pipeline, log hclog.Logger, versions *inFlight) *reconcile
 	// If hosts matter, the previous pipeline may have excluded alerts by a guessed host, because it
 	// lacked SCOM's list of computers.
 	skipsOpenAlerts := !pos.Started && cfg.FirstStart == FirstStartNow
-	needsEarlyPass := cfg.UsesMaintenance || cfg.UsesHost || cfg.HasGroups || p.policy.KeepsBaselines()
+	needsEarlySweep := cfg.UsesMaintenance || cfg.UsesHost || cfg.HasGroups || p.policy.KeepsBaselines()
 	sendsSkipped := pos.Floor != 0 && cfg.SendSkipped
-	resumesAtOnce := pos.Started && needsEarlyPass
+	resumesAtOnce := pos.Started && needsEarlySweep
 	if skipsOpenAlerts || sendsSkipped || resumesAtOnce || p.firing.isIncomplete() {
 		c.requestAt = now
 	}
@@ -304,7 +304,7 @@ func (c *reconciler) reportComplete(done *reconcile) {
 	c.isRequired = false
 	c.hasCompleted = true
 	c.pipeline.live.set(func(s *Status) { s.ReconcileFails = false })
-	c.pipeline.firing.onPassFinished()
+	c.pipeline.firing.onSweepFinished()
 	c.pipeline.record.AddChange(alert.Change{Outcome: alert.OutcomeReconciled, At: alert.MillisOf(c.lastCompleteAt)})
 	c.pipeline.live.setWarning(warnReconcile, unqueryableAlertWarning(done.unqueryable))
 	c.pipeline.live.setWarning(warnSCOMUnreadable, "")

@@ -409,7 +409,7 @@ func (s *sender) post(ctx context.Context, events []alert.Event) (pending []aler
 	return s.processResponse(r), r.delivery
 }
 
-// newPost returns the function that passes the events to the Sink. Any goroutine may call it.
+// newPost returns the function that passes the events to the Sink. Any goroutine may call that function.
 func (s *sender) newPost(ctx context.Context, events []alert.Event) func() response {
 	s.outage.lastPostAt = time.Now()
 	s.pipeline.live.posted.Add(uint64(countChanges(events)))

@@ -85,9 +85,9 @@ func (c *firingCache) isIncomplete() bool {
 	return !c.complete
 }
 
-// onPassFinished is called when a reconcile pass has read all open alerts. After the first pass,
+// onSweepFinished is called when a sweep has read all open alerts. After the first sweep,
 // they are refreshed at once.
-func (c *firingCache) onPassFinished() {
+func (c *firingCache) onSweepFinished() {
 	if c.isIncomplete() {
 		c.mu.Lock()
 		defer c.mu.Unlock()

@@ -129,8 +129,8 @@ func mergeResponses(all []response) response {
 	return merged
 }
 
-// outweighs reports whether a failure matters more than the other. The longest pause matters most,
-// and a real failure more than a request that was only put off. Either may be nil.
+// outweighs reports whether a failure matters more than the other. A real failure matters more than a
+// request that was only put off, and otherwise the longer pause does. Either may be nil.
 func outweighs(failure, other *alert.Outage) bool {
 	switch {
 	case failure == nil || other == nil:
