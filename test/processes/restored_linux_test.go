@@ -25,7 +25,7 @@ func TestANodeFromABackupAsksAboutSkippedAlerts_Slow(t *testing.T) {
 	p.RunCommand("join", p.Path("n1.backup"), "--dir", d.Dir, "--force", "--passphrase-file", p.Path("passphrase"))
 	d = deskAt(t, d.Process)
 	d.Start()
-	d.awaitReport("5 open alerts")
+	d.awaitReport("5 other open alerts")
 	d.types("reconcile confirm --yes", 0, "Accepted: 5 open alerts")
 	d.awaitReport("")
 }
