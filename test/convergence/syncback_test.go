@@ -271,11 +271,11 @@ func (s *site) mayDiffer(d deed) bool {
 }
 
 // mayLookLikeEarlierEnd reports whether the deed closes what the failure of a Resolved alert has
-// reopened, at a time when SyncBack may have restarted and not seen it open.
+// reopened, at a time when SyncBack may not have seen it open: it has restarted, or the API has failed.
 func (s *site) mayLookLikeEarlierEnd(d deed) bool {
-	mayHaveRestarted := s.excused.has(d.at)
-	d.to.change(func() { mayHaveRestarted = mayHaveRestarted || d.to.excused.has(d.at) })
-	return d.verb == toClose && d.alert.versions[d.version].ResolutionState == resolved && mayHaveRestarted
+	mayBeUnseen := s.excused.has(d.at) || d.to.account.unreadable.has(d.at)
+	d.to.change(func() { mayBeUnseen = mayBeUnseen || d.to.excused.has(d.at) })
+	return d.verb == toClose && d.alert.versions[d.version].ResolutionState == resolved && mayBeUnseen
 }
 
 // isConfirmed reports whether the connector must know that the deed's alert has arrived.
