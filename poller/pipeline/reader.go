@@ -47,9 +47,9 @@ type reader struct {
 	newBaselines newBaselines    // baselines that are not committed yet
 	handledMutes muteSnapshot    // the mutes as applyMuteChanges last saw them
 	lastDataLoss alert.Millis    // Ledger.LastDataLoss, converted to SCOM's clock
-	// keptEarlierDecision is true if a row was skipped because SCOM's list of computers was
-	// unavailable (see keepsEarlierDecision). A reconcile must evaluate that row later.
-	keptEarlierDecision bool
+	// skippedForComputerList is true if a row was skipped because SCOM's list of computers was
+	// unavailable (see awaitsComputerList). A reconcile must evaluate that row later.
+	skippedForComputerList bool
 
 	// Results of the last poll.
 	bookmark     mirror.Bookmark // the feed's position after it

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// computerListTimeout is how long after the pipeline's start keepsEarlierDecision skips rows
+	// computerListTimeout is how long after the pipeline's start awaitsComputerList skips rows
 	// while SCOM's list of computers is unavailable. That is enough for five attempts to read the
 	// list. The wait must end, because some consoles may never return the list, and a skipped alert
 	// may need to be sent: it can leave maintenance mode or join a group without being modified.
@@ -27,7 +27,7 @@ func (r *reader) reportMissingGroups(missing string) {
 // onHostStatus stores the state of SCOM's list of computers, from which the hosts of alerts are
 // derived. It schedules a reconcile, which evaluates all open alerts again, in three cases:
 //   - the list has changed the host of some alerts;
-//   - rows that keepsEarlierDecision has skipped are now due;
+//   - rows that awaitsComputerList has skipped are now due;
 //   - the alerts of dead servers can be read again, and the cursor may have passed some.
 //
 // Known limit: suppose that the list is unavailable at a pager's first start. Once the list is
@@ -39,10 +39,10 @@ func (r *reader) onHostStatus(status alert.HostStatus) {
 	}
 	hostsChanged := r.hostStatus != nil && r.hostStatus.Revision != status.Revision
 	waitIsOver := status.ListFault == "" || time.Since(r.start.startedAt) >= computerListTimeout
-	skippedRowsDue := r.keptEarlierDecision && waitIsOver
+	skippedRowsDue := r.skippedForComputerList && waitIsOver
 	watchersAreBack := r.hostStatus != nil && r.hostStatus.WatchersFault != "" && status.WatchersFault == ""
 	if hostsChanged || skippedRowsDue || watchersAreBack {
-		r.keptEarlierDecision = false
+		r.skippedForComputerList = false
 		r.reconciler.require()
 	}
 	r.hostStatus = &status

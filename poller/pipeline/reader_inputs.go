@@ -171,24 +171,33 @@ func (r *reader) mustIgnore(row *row) bool {
 	// A lagging web console may return a stale row while a newer one waits for its lookup.
 	isStale := row.known.AwaitsLookup && !r.pipeline.policy.IsEndState(row.ResolutionState) &&
 		row.watch.reread.outdates(row.Version())
-	return r.keepsEarlierDecision(row) || isStale
+	return r.awaitsComputerList(row) || isStale
 }
 
-// keepsEarlierDecision reports whether to skip a row because SCOM's list of computers is
-// unavailable. It applies to an alert that was evaluated and not sent before the last restart. The
-// list may have been available then, and the Filter may have excluded the alert's real host.
-// Without this rule, one failed read of the list after a restart would page the wrong team for
-// every open alert whose host depends on the list.
-func (r *reader) keepsEarlierDecision(row *row) bool {
+// awaitsComputerList reports whether to skip a row because SCOM's list of computers is unavailable, so
+// that its host is only guessed.
+func (r *reader) awaitsComputerList(row *row) bool {
 	if !row.NoComputerList || !r.pipeline.cfg.UsesHost || row.known.Last.Exists() {
 		return false
 	}
+	awaits := time.Since(r.start.startedAt) < computerListTimeout && (r.wasEvaluatedBefore(row) || r.isExcludedOlder(row))
+	r.skippedForComputerList = r.skippedForComputerList || awaits
+	return awaits
+}
+
+// wasEvaluatedBefore reports whether an earlier pipeline has evaluated the row with the same selection. It
+// may have excluded the alert's real host, and a guess would now page the wrong team.
+func (r *reader) wasEvaluatedBefore(row *row) bool {
 	start := &r.start
 	sameSelection := start.resumed && !start.selectionChanged && !start.isReplay
-	if !sameSelection || alert.MillisOf(row.LastModified) > start.evaluatedUpTo ||
-		time.Since(start.startedAt) >= computerListTimeout {
-		return false
-	}
-	r.keptEarlierDecision = true
-	return true
+	return sameSelection && alert.MillisOf(row.LastModified) <= start.evaluatedUpTo
+}
+
+// isExcludedOlder reports whether the Filter excludes an unchanged alert from before the first start. Its
+// baseline would make it new to people once the Filter selects its real host. The end of maintenance mode
+// makes it new in any case.
+func (r *reader) isExcludedOlder(row *row) bool {
+	policy := &r.pipeline.policy
+	isUnchangedOlder := alert.MillisOf(row.LastModified) < r.query.times.Floor
+	return policy.InterruptsPeople() && isUnchangedOlder && !row.InMaintenance && !policy.Filter.Wants(row.Alert)
 }

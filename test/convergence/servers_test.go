@@ -177,6 +177,28 @@ func TestAnAlertWithAGuessedHostIsEvaluatedAgainAfterARestart(t *testing.T) {
 	}
 }
 
+func TestAnOlderAlertDoesNotBecomeNewWhenItsHostBecomesKnown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, 0)
+		to := destination{
+			receiver: s.newReceiver(pagerDuty.name, pagerDuty),
+			name:     pagerDuty.name,
+			filter:   filter{"host endsWith '.emea.contoso.com'", inEMEA},
+			sending:  *pagerDuty.vendor,
+		}
+		s.install(1, config{reconcile: daily, destinations: []destination{to}})
+		defer s.close()
+		older := s.raiseAs(ofInstance, scomtest.Alert{PrincipalName: app2, Severity: scomtest.Error, LastModified: time.Now().Add(-time.Hour)})
+		s.setConsole(scomtest.Faults{Status: 500, Path: scomtest.ComputersPath})
+		s.start(s.nodes[0])
+		s.pass(moment)
+
+		s.setConsole(scomtest.Faults{})
+		s.pass(6 * time.Minute)
+		s.expect(to, older, "")
+	})
+}
+
 func TestADeadServerHasArrivedWhenTheStatusStopsMissingIt(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	adjustedStory(t, 3, lam, func(d *destination) { d.groups = []string{backends} }, func(s *site, to destination) {
