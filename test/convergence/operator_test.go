@@ -125,7 +125,7 @@ func (s *site) rollBack() {
 func (s *site) putSettings(n *node, verb string, c config, inUse uint64) {
 	s.versions = append(s.versions, c)
 	for _, d := range c.destinations {
-		if d.removed {
+		if d.removed || d.hasSlowRequest() { // a pipeline that restarts waits for that request, so as not to repeat it
 			d.excuse()
 		}
 	}

@@ -33,6 +33,12 @@ func (k *dialect) takesSingleEvents() bool {
 	return k.entry["Body"] == "object" || slices.Contains([]string{"pagerduty", "jira", "ntfy"}, k.entry["Type"])
 }
 
+// hasSlowRequest reports whether the slow request is running.
+func (r *receiver) hasSlowRequest() (isRunning bool) {
+	r.change(func() { isRunning = time.Now().Before(r.slowUntil) })
+	return isRunning
+}
+
 // extraLatency returns slowRequestTime if the request is the slow one, or else 0. r.mu is held.
 func (r *receiver) extraLatency(target *url.URL, body []byte) time.Duration {
 	if r.slowKey == "" || r.fault != healthy || time.Now().Before(r.slowUntil) {
