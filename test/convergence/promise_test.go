@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"scomconnector/poller/kit/lists"
 )
 
 // This file checks the promise for storms: within ten minutes, each alert that lasts is named or
@@ -148,6 +150,12 @@ func (s *storms) learn(p *recipient, m message) {
 	// A new leader that cannot read SCOM knows only how many alerts have waited for this summary.
 	if !slices.ContainsFunc(held, m.mentions) {
 		slices.SortStableFunc(held, func(a, b *stormAlert) int { return p.knowledgeOf(a).toldAt.Compare(p.knowledgeOf(b).toldAt) })
+	}
+	// A summary that has waited for its receiver also counts the alerts that were muted meanwhile.
+	for _, mute := range s.mutings {
+		if mute.possible.from.Before(m.at) && m.at.Before(mute.possible.to) {
+			held = lists.Unique(append(held, s.heldAt(p, m.name, mute.possible.from.Add(-time.Second))...))
+		}
 	}
 	for _, a := range held[:min(m.objects, len(held))] {
 		p.knowledgeOf(a).toldAt = m.at
