@@ -97,6 +97,7 @@ func (f Flags) Merge(other Flags) Flags {
 	f.ReconcileFails = f.ReconcileFails || other.ReconcileFails
 	f.Restored = f.Restored || other.Restored
 	f.Vanished = max(f.Vanished, other.Vanished)
+	f.Skipped = max(f.Skipped, other.Skipped)
 	f.SelectionChecksum = cmp.Or(f.SelectionChecksum, other.SelectionChecksum)
 	f.KnownAlert = cmp.Or(f.KnownAlert, other.KnownAlert)
 	f.Consoles = Union(f.Consoles, other.Consoles)

@@ -41,7 +41,6 @@ func eachFlag(t *testing.T) map[string]Flags {
 		}
 		all[name] = f
 	}
-	delete(all, "Skipped")
 	return all
 }
 
@@ -90,12 +89,12 @@ func TestAnEditWithoutAChangeIsNil(t *testing.T) {
 }
 
 func TestAMergeOfTwoValuesKeepsTheOneThatSaysMore(t *testing.T) {
-	ours := Flags{Vanished: 2, SelectionChecksum: 1, ClosesSince: time.Unix(1, 0), Consoles: []string{"b", "c"}}
+	ours := Flags{Vanished: 2, Skipped: 5, SelectionChecksum: 1, ClosesSince: time.Unix(1, 0), Consoles: []string{"b", "c"}}
 	ours.Faults.Poll = Fault{Lasted: time.Hour, HTTPStatus: 500}
-	theirs := Flags{Vanished: 3, SelectionChecksum: 2, ClosesSince: time.Unix(2, 0), Consoles: []string{"a", "b"}}
+	theirs := Flags{Vanished: 3, Skipped: 4, SelectionChecksum: 2, ClosesSince: time.Unix(2, 0), Consoles: []string{"a", "b"}}
 	theirs.Faults.Poll = Fault{Lasted: time.Minute, HTTPStatus: 503}
 	want := Flags{
-		Vanished: 3, SelectionChecksum: 1, ClosesSince: time.Unix(2, 0), Consoles: []string{"a", "b", "c"},
+		Vanished: 3, Skipped: 5, SelectionChecksum: 1, ClosesSince: time.Unix(2, 0), Consoles: []string{"a", "b", "c"},
 		Faults: ours.Faults,
 	}
 	if got := ours.Merge(theirs); !reflect.DeepEqual(got, want) {
