@@ -316,6 +316,7 @@ func (s *storms) settleStorms() {
 	}
 	s.note("", "all alerts but %d end", kept)
 	s.pass(2 * moment)
+	s.checkPromise() // the messages so far belong to the day that ends
 	s.stepClock(flapCalm)
 	s.beginDay()
 
