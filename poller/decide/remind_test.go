@@ -106,6 +106,23 @@ func TestAnOlderRuleThatKeepsFailingPagesNobodyAtAnUpgrade(t *testing.T) {
 	}
 }
 
+func TestARestartDoesNotHideThePauseOfAnOlderRule(t *testing.T) {
+	const stateOfATeam = 10
+	p := Policy{LifeCycle: receivers["pager"], Changes: ChangesState, Filter: filters["none"], RemindInterval: time.Hour}
+	times := &Times{Floor: raisedAt.Add(time.Hour)}
+	a := &alert.Alert{Severity: alert.Error, RepeatCount: 7, TimeAdded: raisedAt.Time(), LastModified: raisedAt.Time()}
+	var k Known
+	_, k.Entry = p.Decide(a, k, times)
+
+	times.PipelineStart = raisedAt.Add(48 * time.Hour)
+	a.ResolutionState = stateOfATeam
+	a.RepeatCount++
+	a.LastModified = times.PipelineStart.Add(time.Minute).Time()
+	if d, _ := p.Decide(a, k, times); d.Action != Send {
+		t.Errorf("a failure after two quiet days gives %+v, want Send", d)
+	}
+}
+
 func TestIntervalsCountFromWhenTheAlertWasRaised(t *testing.T) {
 	p := Policy{RemindInterval: time.Hour}
 	for age, want := range map[time.Duration]time.Duration{
