@@ -12,7 +12,7 @@ import (
 )
 
 // ProposeForwarded proposes a command that the member from has forwarded. Unlike
-// peer.ProposeForwarded, it keeps a witness from changing the settings or adding a mute.
+// peer.ProposeForwarded, it keeps a witness from changing the settings or adding a mute or a record.
 func (s *Server) ProposeForwarded(ctx context.Context, from string, command []byte,
 	propose func(context.Context, state.Op) (state.Result, error)) peer.Response {
 	if cluster.MayChangeSettings(s.Members, from) {
@@ -31,6 +31,11 @@ func (s *Server) ProposeForwarded(ctx context.Context, from string, command []by
 				return state.Result{Err: cluster.ErrWitnessSettings}, nil
 			}
 			return propose(ctx, ending)
+		case state.SetRecord:
+			if op.JSON != "" { // a record can grant rights
+				s.Log.Warn("refused a record from a witness", "member", from, "table", op.Table)
+				return state.Result{Err: cluster.ErrWitnessSettings}, nil
+			}
 		case state.AdoptSettings: // a rejoining witness offers its settings; after an error it would retry for ever
 			if s.State.Adapt(op, nil) == nil {
 				return state.Result{}, nil

@@ -108,6 +108,9 @@ func (s *supervisor) sendUnreplicated(
 				s.log.Warn("a mute was not passed to the leader: set it again if it is missing", "mute", mute.ID, "reason", err)
 				break
 			}
+			if _, ok := op.(state.SetRecord); ok && errors.Is(err, cluster.ErrWitnessSettings) {
+				break // the leader has logged it
+			}
 
 			_, higher := s.others.higherEpoch()
 			if _, older := s.others.olderLeader(); higher || older {

@@ -11,7 +11,7 @@ import (
 
 // Adapt is the leader's half of a merge between the two sides of a split cluster. It turns an op
 // that Merge or MergeSentAlerts made on the other, yielding side into an op that has the intended
-// effect on this state. It returns nil for an AdoptSettings or Commit that would add nothing.
+// effect on this state. It returns nil for an op that would add nothing.
 // otherNames are the names that the op's pipeline may have here after a rename.
 //
 // The leader adapts an op before it proposes it, because the effect of a command in the log must
@@ -23,6 +23,8 @@ func (s *State) Adapt(op Op, otherNames []string) Op {
 	switch op := op.(type) {
 	case AdoptSettings:
 		return s.configs.adapt(op)
+	case SetRecord:
+		return s.records.adapt(op)
 	case Commit:
 		return s.pipelines.adapt(op, otherNames)
 	case AdoptPipeline:

@@ -202,7 +202,8 @@ var opCodecs = map[opKind]func(*codec, Op) Op{
 		f.string(&x.Pipeline)
 		codeList(f, &x.Alerts, len(alert.ID{}), (*codec).id)
 	}),
-	kindSetMute: opCodec((*codec).setMute),
+	kindSetMute:   opCodec((*codec).setMute),
+	kindSetRecord: opCodec((*codec).setRecord),
 }
 
 // opCodec adapts code for opCodecs. The result encodes the op that it is passed, or returns the

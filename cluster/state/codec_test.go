@@ -91,6 +91,7 @@ func everyOp() []Op {
 			Destination: "pager", SettingsVersion: 4, Alarms: true, By: "ann", Comment: "disk swap"}},
 		SetMute{Mute: Mute{ID: "a", All: true}},
 		SetMute{ForgetBefore: t0},
+		SetRecord{Table: "people", Key: "3f9a", IfVersion: 2, JSON: `{"name":"Ann"}`},
 		SetMute{ForgetBefore: t0, Mute: Mute{ID: "a", Host: "sql07", Object: "Sales"}},
 		SetMute{Mute: Mute{ID: "a", All: true, AtEndMonitors: true}},
 		Accept{Request: fullRequest(1), MaxEntries: 100_000, MaxBytes: 64 << 20},

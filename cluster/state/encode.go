@@ -45,10 +45,11 @@ const (
 	kindRewindKeeping      opKind = 31 // a Rewind with KeepDelivered
 	kindAdoptPipeline      opKind = 32
 	kindSetMute            opKind = 33
+	kindSetRecord          opKind = 34
 )
 
 // MaxKind is the highest kind of op that this release supports.
-const MaxKind = byte(kindSetMute)
+const MaxKind = byte(kindSetRecord)
 
 // PreviousMaxKind is the MaxKind of the previous release. A node with a lower one is too old to be a
 // member. Only package clustertest changes it.
@@ -77,6 +78,7 @@ func (Commit) kind() opKind             { return kindCommit }
 func (NoteLogon) kind() opKind          { return kindNoteLogon }
 func (Accept) kind() opKind             { return kindAccept }
 func (SetMute) kind() opKind            { return kindSetMute }
+func (SetRecord) kind() opKind          { return kindSetRecord }
 
 func (r Rewind) kind() opKind {
 	if r.KeepDelivered {

@@ -54,6 +54,9 @@ const (
 
 	// maxMutes allows for 500 active mutes on each side of a split pair, and as many ended ones.
 	maxMutes = 2000
+	// maxRecords bounds the records of all tables. Removed ones count, but give way to new ones.
+	maxRecords     = 10_000
+	maxRecordBytes = 4 << 10
 
 	maxSendRequests  = 1000 // per pipeline
 	maxAlarmKinds    = 64   // raised alarms per pipeline; only a few kinds exist

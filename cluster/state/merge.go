@@ -14,8 +14,8 @@ import (
 )
 
 // Merge returns the ops with which node hands its state over to a cluster with a higher epoch. They
-// carry the settings, notes for operators, rejected logons, mutes, each pipeline's alarms, flags
-// and parked entries, and the pending and parked close requests. Each op fits into a command under
+// carry the settings, notes for operators, rejected logons, mutes, records, each pipeline's alarms,
+// flags and parked entries, and the pending and parked close requests. Each op fits into a command under
 // any token. The order is deterministic, and the ops that may be rejected for lack of space come
 // last.
 //
@@ -37,6 +37,7 @@ func Merge(node string, yielded *State, at time.Time) []Op {
 	m.noteSendRequests()
 	m.addLogonRejections()
 	m.addMutes()
+	m.addRecords()
 	pipelineInfos := yielded.Pipelines()
 	for _, p := range pipelineInfos {
 		if len(p.OpenAlarms()) > 0 || !reflect.ValueOf(p.Flags).IsZero() {

@@ -191,12 +191,7 @@ func (f *codec) optionalMark(mark byte, isNeeded bool) bool {
 
 // mutePart returns the part of one mute. Each mute is its own part, because the whole list could
 // exceed the size of a request to etcd.
-func mutePart(id string) Part { return Part{Kind: PartMute, Mute: id} }
-
-func parseMuteName(p *Part, rest string) error {
-	p.Mute = rest
-	return nil
-}
+func mutePart(id string) Part { return Part{Kind: PartMute, Name: id} }
 
 func listMutes(s *State) (out []Part) {
 	for _, m := range s.mutes {
@@ -206,7 +201,7 @@ func listMutes(s *State) (out []Part) {
 }
 
 func findMute(s *State, p Part) *Mute {
-	i, known := s.mutes.find(p.Mute)
+	i, known := s.mutes.find(p.Name)
 	if !known {
 		return nil
 	}
@@ -214,7 +209,7 @@ func findMute(s *State, p Part) *Mute {
 }
 
 func putMute(s *State, p Part, _ uint64, m Mute) error {
-	if m.ID != p.Mute {
+	if m.ID != p.Name {
 		return errRecord
 	}
 	i, known := s.mutes.find(m.ID)
@@ -227,7 +222,7 @@ func putMute(s *State, p Part, _ uint64, m Mute) error {
 }
 
 func removeMute(s *State, p Part) {
-	if i, known := s.mutes.find(p.Mute); known {
+	if i, known := s.mutes.find(p.Name); known {
 		s.mutes = slices.Concat(s.mutes[:i], s.mutes[i+1:])
 	}
 }

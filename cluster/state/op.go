@@ -198,8 +198,8 @@ type AdoptNote struct {
 
 // CloseRequest is an accepted request to change one alert in SCOM.
 type CloseRequest struct {
-	// ID is 16 random hex digits from the node that accepted the request. Package syncback derives
-	// its own IDs. Each write to SCOM is tagged with [sc:ID].
+	// ID is 16 random hex digits from the node that accepted the request. Packages syncback and
+	// delivery mark their IDs with a prefix. Each write to SCOM is tagged with [sc:ID].
 	ID             string
 	IdempotencyKey string // the caller's Idempotency-Key; usually empty
 	Alert          alert.ID

@@ -30,6 +30,7 @@ const (
 	PartCompleted                        // one completed close request
 	partOldPasswordMarks                 // only skipped; see oldPasswordMarksCodec
 	PartMute                             // one mute
+	PartRecord                           // one Record
 )
 
 // Part identifies one part of the state, so that a backend without snapshots can store only the
@@ -41,7 +42,7 @@ type Part struct {
 	Key      alert.ID // the entry's key for PartParked, or the alert's ID for PartSendRequest
 	Version  uint64   // for PartConfig
 	Request  string   // the request's ID, for PartOutbox, PartParkedRequest and PartCompleted
-	Mute     string   // the mute's ID, for PartMute
+	Name     string   // the ID for PartMute, or TABLE/KEY for PartRecord
 }
 
 // String returns the part's path, such as "parked/default/<key>".
@@ -52,8 +53,8 @@ func (p Part) String() string {
 		return "delta/" + p.Pipeline
 	case PartBase:
 		return "base/" + p.Pipeline
-	case PartMute:
-		return row.prefix + p.Mute
+	case PartMute, PartRecord:
+		return row.prefix + p.Name
 	case PartConfig:
 		return fmt.Sprintf("%s%d", row.prefix, p.Version)
 	case PartPipeline:
@@ -73,7 +74,7 @@ func (p Part) String() string {
 func (p Part) compare(q Part) int {
 	return cmp.Or(cmp.Compare(p.Kind, q.Kind), strings.Compare(p.Pipeline, q.Pipeline),
 		cmp.Compare(p.Version, q.Version), compareIDs(p.Key, q.Key), strings.Compare(p.Request, q.Request),
-		strings.Compare(p.Mute, q.Mute))
+		strings.Compare(p.Name, q.Name))
 }
 
 // Parts is a sorted set of parts. When it lists changes, it may include a part whose content stayed

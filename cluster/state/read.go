@@ -166,6 +166,22 @@ func (s *State) OpenAlerts(pipeline string) iter.Seq[ledger.Last] {
 	}
 }
 
+// Entries yields all entries of the pipeline's delivered map, in no particular order. The loop runs under
+// the lock, and must not use the State.
+func (s *State) Entries(pipeline string) iter.Seq2[alert.ID, ledger.Entry] {
+	return func(yield func(alert.ID, ledger.Entry) bool) {
+		s.mu.RLock()
+		defer s.mu.RUnlock()
+		for _, list := range s.pipelines.get(pipeline).delivered.shards.all {
+			for i := range list.entries {
+				if !yield(list.entries[i].id, list.at(i)) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // HeldBy returns the alerts that the summary holds. It is empty once the summary has ended.
 func (s *State) HeldBy(summary alert.ID) map[alert.ID]bool {
 	s.mu.RLock()

@@ -55,7 +55,7 @@ func (in *recordReader) readState() (contents, error) {
 		return d, err
 	}
 
-	var errs [7]error
+	var errs [8]error
 	d.leaderChanges, errs[0] = readRecords(in, recordLeaderChange, counts.leaderChanges, (*codec).leaderChange)
 	d.maintenance, errs[1] = readRecords(in, recordMaintenance, counts.maintenance, (*codec).maintenance)
 	d.notes, errs[2] = readRecords(in, recordNote, counts.notes, (*codec).note)
@@ -64,6 +64,7 @@ func (in *recordReader) readState() (contents, error) {
 	d.logons = d.logons.withoutAttempts()
 	_, errs[5] = readRecords(in, recordOldPasswordMark, counts.oldPasswordMarks, func(f *codec, _ *struct{}) { f.in.skipRest() })
 	d.mutes, errs[6] = readRecords(in, recordMute, counts.mutes, (*codec).storedMute)
+	d.records, errs[7] = readRecords(in, recordOfTable, counts.records, (*codec).record)
 	if err := cmp.Or(errs[:]...); err != nil {
 		return d, err
 	}

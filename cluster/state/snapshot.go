@@ -13,13 +13,14 @@ import (
 // holds only one record in memory. The last record is the checksum of all preceding bytes.
 const (
 	snapshotMagic   = "scomconnector state\n"
-	snapshotVersion = 7
+	snapshotVersion = 8
 
 	// Earlier versions are only read. Version 1 had no rewind counts, no SeenModified and no logon
 	// blocks. Version 5 added the mutes.
 	withoutSendRequests  = 2
 	withSendRequests     = 3
 	withAmendments       = 4
+	withoutRecords       = 7
 	oldVersionsPerRecord = 1024
 )
 
@@ -33,6 +34,7 @@ const (
 	recordLogon            = 'G'
 	recordOldPasswordMark  = 'W'
 	recordMute             = 'U'
+	recordOfTable          = 'T'
 	recordRequest          = 'O'
 	recordParkedRequest    = 'Q'
 	recordCompletedRequest = 'E'
@@ -76,6 +78,7 @@ func (s *State) Snapshot() *Snapshot {
 		notes:           slices.Clone(s.notes),
 		logons:          s.logons,
 		mutes:           s.mutes,
+		records:         s.records,
 	}, outbox: s.outbox.snapshot()}
 	for _, name := range slices.Sorted(maps.Keys(s.pipelines)) {
 		snap.pipelines = append(snap.pipelines, s.pipelines[name].snapshot(name))
@@ -92,7 +95,7 @@ func (p *pipeline) snapshot(name string) pipelineSnapshot {
 // recordCounts holds the number of records of each kind that follow the first record.
 type recordCounts struct {
 	leaderChanges, maintenance, notes, configs, logons, oldPasswordMarks, mutes int
-	requests, parkedRequests, completed, pipelines                              int
+	records, requests, parkedRequests, completed, pipelines                     int
 }
 
 func (f *codec) counts(x *recordCounts, version byte) {
@@ -102,6 +105,9 @@ func (f *codec) counts(x *recordCounts, version byte) {
 	}
 	if version > withAmendments {
 		f.size(&x.oldPasswordMarks, &x.mutes)
+	}
+	if version > withoutRecords {
+		f.size(&x.records)
 	}
 	f.size(&x.requests, &x.parkedRequests, &x.completed, &x.pipelines)
 }
@@ -120,6 +126,7 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 		configs:        len(s.configs),
 		logons:         len(s.logons),
 		mutes:          len(s.mutes),
+		records:        len(s.records),
 		requests:       s.outbox.pendingCount,
 		parkedRequests: len(s.outbox.parked),
 		completed:      len(s.outbox.completed),
@@ -133,6 +140,7 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	writeRecords(out, recordConfig, s.configs, (*codec).config)
 	writeRecords(out, recordLogon, s.logons, (*codec).logon)
 	writeRecords(out, recordMute, s.mutes, (*codec).storedMute)
+	writeRecords(out, recordOfTable, s.records, (*codec).record)
 	s.outbox.write(out)
 	for i := range s.pipelines {
 		s.pipelines[i].write(out)

@@ -33,6 +33,7 @@ type contents struct {
 	notes           noteList
 	logons          logonBlocks
 	mutes           muteList
+	records         recordList
 	pipelines       pipelines
 	droppedTotals   Totals // totals of the pipelines that were dropped
 	outbox          outbox
@@ -113,6 +114,8 @@ func (s *State) apply(raftTerm uint64, c Command) (Result, Parts) {
 		return s.logons.recordEvent(&op)
 	case SetMute:
 		return s.mutes.set(op)
+	case SetRecord:
+		return s.records.set(op)
 	}
 
 	res, parts := s.outbox.apply(c.Op)

@@ -57,7 +57,8 @@ var partCodecs = []partCodec{
 		}
 	}),
 	oldPasswordMarksCodec,
-	multiPartCodec(PartMute, "mute/", parseMuteName, listMutes, findMute, (*codec).storedMute, putMute, removeMute),
+	multiPartCodec(PartMute, "mute/", parsePlainName, listMutes, findMute, (*codec).storedMute, putMute, removeMute),
+	multiPartCodec(PartRecord, "record/", parsePlainName, listRecords, findRecord, (*codec).record, putRecord, removeRecord),
 	multiPartCodec(PartConfig, "config/", parseConfigName, listConfigs, findConfig, (*codec).config,
 		putConfig, removeConfig),
 	{PartPipeline, "pipe/", parsePipelineName, listPipelines, encodePipeline, putPipeline, func(s *State, p Part) {
@@ -228,6 +229,11 @@ func multiPartCodec[T any](k PartKind, prefix string, parseName func(*Part, stri
 			return put(s, p, order, x)
 		},
 	}
+}
+
+func parsePlainName(p *Part, rest string) error {
+	p.Name = rest
+	return nil
 }
 
 func parseConfigName(p *Part, rest string) (err error) {

@@ -25,6 +25,8 @@ func validate(c Command) error {
 		return errors.New("the command is obsolete")
 	case SetMute:
 		return validateMute(&op)
+	case SetRecord:
+		return validateRecord(&op)
 	case SetConfig:
 		return errors.Join(checkConfigText(op.Text), checkTime(op.At))
 	case SetManagementGroup:
