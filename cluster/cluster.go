@@ -101,6 +101,13 @@ type Peers interface {
 	Request(ctx context.Context, nodeID string, request []byte) ([]byte, error)
 }
 
+// Streams opens connections to the other members over the cluster port.
+type Streams interface {
+	// Connect opens a new connection, which the member passes to the Accept function of its
+	// configuration.
+	Connect(ctx context.Context, nodeID string) (net.Conn, error)
+}
+
 // MemberAdmin holds the operator's commands that change a cluster's voters or members. With etcd,
 // TakeOver always fails.
 type MemberAdmin interface {
@@ -285,10 +292,12 @@ func (m MemberView) IsCandidate() bool { return m.Suffrage == "voter" || m.Suffr
 
 // Health holds the measurements of a node's backend.
 type Health struct {
-	Voters            int
-	LastCommit        time.Time // when this node last applied a command; zero if none since the start
-	CommitIndex       uint64
-	Applied           uint64
+	Voters      int
+	LastCommit  time.Time // when this node last applied a command; zero if none since the start
+	CommitIndex uint64
+	Applied     uint64
+	// StateIndex is the position of the last change that View.State shows. It is comparable between nodes.
+	StateIndex        uint64
 	StoreWriteLatency time.Duration // how long the last write to the store took
 	StoreFault        string        // why the store has failed; empty while it works
 	LeaderSince       time.Time

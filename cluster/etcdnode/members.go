@@ -75,7 +75,7 @@ func (m *memberSet) checkCaller(kind byte, theirs peer.Greeting) string {
 	switch clusterID := m.identityFile.current().ClusterID; {
 	case clusterID != "" && theirs.ClusterID != "" && clusterID != theirs.ClusterID:
 		return fmt.Sprintf("it belongs to another cluster, %s: give both the same Etcd.Endpoints and Etcd.Prefix", clusterID)
-	case kind != peer.KindCall:
+	case kind != peer.KindCall && kind != peer.KindStream:
 		return fmt.Sprintf("it knows no connections of kind %q", kind)
 	}
 	return ""

@@ -4,8 +4,8 @@
 // Every connection begins with a handshake in which both sides send a Greeting. It must use mutual
 // TLS unless all members are on one machine. Either side may reject the other, with a reason for
 // the operator, and a rejection still carries the greeting. The caller's first byte selects what
-// follows: Raft's own stream, or alternating requests and responses as JSON frames. This package
-// defines the wire format, its limits, and the requests that every member serves. A backend may add
+// follows: Raft's own stream, the daemon's own, or alternating requests and responses as JSON frames.
+// This package defines the wire format, its limits, and the requests that every member serves. A backend may add
 // its own requests.
 //
 // A member's status is polled over a connection that stays open, but forwarded requests need new

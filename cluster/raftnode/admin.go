@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 	"time"
 
@@ -210,4 +211,13 @@ var _ cluster.Peers = (*Node)(nil)
 // Request sends a request to the member's Config.Serve. See cluster.Peers.
 func (n *Node) Request(ctx context.Context, nodeID string, body []byte) ([]byte, error) {
 	return peer.SendRequest(ctx, nodeID, body, backend{n}.Call)
+}
+
+// Connect opens a connection to the member's Config.Accept. See cluster.Streams.
+func (n *Node) Connect(ctx context.Context, nodeID string) (net.Conn, error) {
+	m, known := cluster.FindMember(n.raft.allMembers(), nodeID)
+	if !known {
+		return nil, fmt.Errorf("%s %w", nodeID, peer.ErrNoMember)
+	}
+	return n.others.connect(ctx, peer.KindStream, m)
 }

@@ -52,7 +52,7 @@ func (c *contacts) call(ctx context.Context, m cluster.Member, r request) (respo
 		contact = p.Contact
 	}
 	resp, err := contact.Call(ctx, r.Op, func() (net.Conn, error) {
-		return c.connect(ctx, m)
+		return c.connect(ctx, peer.KindCall, m)
 	}, func(conn net.Conn) (response, error) {
 		r.Timeout = peer.CallTimeout(ctx)
 		return peer.Exchange[response](ctx, conn, r, r.Timeout)
@@ -63,9 +63,9 @@ func (c *contacts) call(ctx context.Context, m cluster.Member, r request) (respo
 	return resp, err
 }
 
-// connect opens a connection for requests, unless the member belongs to another cluster.
-func (c *contacts) connect(ctx context.Context, m cluster.Member) (net.Conn, error) {
-	conn, theirs, err := c.port.Call(ctx, peer.KindCall, m)
+// connect opens a connection, unless the member belongs to another cluster.
+func (c *contacts) connect(ctx context.Context, kind byte, m cluster.Member) (net.Conn, error) {
+	conn, theirs, err := c.port.Call(ctx, kind, m)
 	if theirs.NodeID != "" {
 		c.recordGreeting(theirs)
 	}

@@ -119,6 +119,7 @@ func (n *Node) Health() cluster.Health {
 	if i := n.raft.inst.Load(); i != nil {
 		h.CommitIndex = i.raft.CommitIndex()
 		h.Applied = i.raft.AppliedIndex()
+		h.StateIndex = n.raft.fsm.index.Load()
 	}
 	return h
 }
