@@ -73,7 +73,7 @@ func TestAPagersTitleNamesServerObjectAndSeverityWithinItsLimits(t *testing.T) {
 		a := alertFilledWith(text)
 		for _, title := range []string{postToJira(t, mapping, a).Message, postToNtfy(t, mapping, a).Title} {
 			hasPlace := strings.Contains(title, " on sql07.contoso.") && strings.Contains(title, ": Orders")
-			if !strings.HasPrefix(title, "N") || !hasPlace || !strings.HasSuffix(title, " (error)") {
+			if !strings.HasPrefix(title, "N") || !hasPlace || !strings.HasSuffix(title, " (critical)") {
 				t.Errorf("%q: got %q", text, title)
 			}
 		}
@@ -91,7 +91,8 @@ func TestTextsStayTextInAChatWithoutEscapes(t *testing.T) {
 			deliverTo(t, channel.Receiver, &mattermost.Type, map[string]string{"UrlSecret": publishertest.MattermostPath}, events...)
 
 			for _, m := range slices.Concat(space.Messages(), channel.Messages()) {
-				if m.Markup || strings.Count(m.Text, " on sql07.contoso.") != count || strings.Count(m.Text, "Open in SCOM") != count {
+				pages := strings.Count(strings.Join(m.Links, " "), ":8085/alerts/")
+				if m.Markup || strings.Count(m.Text, " on sql07.contoso.") != count || pages != count {
 					t.Errorf("%d of %q: got %.500v", count, text, m)
 				}
 			}

@@ -209,6 +209,7 @@ func annotationsOf(e *normalise.Event) []normalise.Field {
 		{"repeat_count", strconv.FormatInt(e.Alert.RepeatCount, 10)},
 		{"last_modified", e.LastModified()},
 		{"object", e.Text[normalise.TextObject]},
+		{"page_url", e.PageLink()},
 	}
 }
 

@@ -106,7 +106,7 @@ func TestAWorkflowGetsOnlyThePlainText(t *testing.T) {
 			t.Fatal(err)
 		}
 		known := slices.Equal(slices.Sorted(maps.Keys(post)), []string{"mrkdwn", "text", "unfurl_links", "unfurl_media"})
-		if !known || !strings.HasPrefix(fmt.Sprint(post["text"]), "New: Offline on sql07: db000 (error) "+console) {
+		if !known || !strings.HasPrefix(fmt.Sprint(post["text"]), "New: Offline on sql07: db000 (critical) "+console) {
 			t.Errorf("got %s", body)
 		}
 	}
@@ -159,7 +159,7 @@ func TestTheCloseOfAnAlertThatWasNeverShownTellsItsStory(t *testing.T) {
 		Name: "Offline", PrincipalName: "sql07", Severity: alert.Error, ResolutionState: alert.StateClosed, TimeAdded: time.Now(),
 	})
 	event.Precaution = true
-	if got, want := chat.PlainText(&event), "Opened and closed: Offline on sql07 (was error)"; got != want {
+	if got, want := chat.PlainText(&event), "Opened and closed: Offline on sql07 (was critical)"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

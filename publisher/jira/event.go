@@ -62,6 +62,7 @@ func details(e *normalise.Event) (fitting []normalise.Field) {
 		{"host", e.Host()},
 		{"object", e.Object()},
 		{"link", e.Link()},
+		{"page", e.PageLink()},
 	}, e.CustomInfo()...)
 
 	room := maxDetails

@@ -81,10 +81,11 @@ type eventFields struct {
 	Description   string `expr:"description"`
 	AgentTime     int    `expr:"agent_time"`
 
-	// Title and Link are empty unless the Mapping may read them. They are left out of JSON, so
+	// Title, Link and Page are empty unless the Mapping may read them. They are left out of JSON, so
 	// that toJSON(event) gives the same text as in release 0.6.0.
 	Title string `expr:"title" json:"-"`
 	Link  string `expr:"link" json:"-"`
+	Page  string `expr:"page" json:"-"`
 }
 
 // language defines the fields that expressions can use for one kind of row: alerts or SCOM events.

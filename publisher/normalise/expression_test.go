@@ -209,7 +209,7 @@ func TestFieldNamesAreAPromise(t *testing.T) {
 	want := strings.Fields(`alertSource category closed customField1 customField10 customField2 customField3 customField4
 		customField5 customField6 customField7 customField8 customField9 description displayName
 		event.agent event.agent_location event.agent_time event.class event.description event.external_id event.link
-		event.manager event.severity event.signature event.source event.source_id event.title event.type host id inMaintenance
+		event.manager event.page event.severity event.signature event.source event.source_id event.title event.type host id inMaintenance
 		isMonitorAlert knowledge lastModified lastModifiedBy managementGroup managementPack monitorName name netbiosComputer netbiosDomain objectId
 		objectName owner path principalName priority repeatCount resolutionState resolvedBy rule ruleName severity siteName targetClass ticketId timeAdded`)
 	if got := allFieldNames(); !slices.Equal(got, want) {

@@ -203,6 +203,7 @@ func (n *Normaliser) eventFieldsOf(e *Event) eventFields {
 	}
 	if n.readsLink {
 		defaults.Link = e.Link()
+		defaults.Page = e.PageLink()
 	}
 	return defaults
 }

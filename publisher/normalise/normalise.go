@@ -84,7 +84,7 @@ type Normaliser struct {
 	teams       []compiledTeam
 	teamLedgers TeamLedgers // nil if each alert counts as new
 
-	readsTitle, readsLink bool // the mapping may read event.title, event.link
+	readsTitle, readsLink bool // the mapping may read event.title; event.link or event.page
 
 	evaluators sync.Pool     // of *evaluator
 	events     sync.Pool     // of *Event
@@ -142,7 +142,7 @@ func Compile(cfg Config) (*Normaliser, error) {
 
 	n.keys = keySpecOf(cfg.Shape, cfg.Closes, n.mapping)
 	n.readsTitle = mayRead(n.mapping, titleField)
-	n.readsLink = mayRead(n.mapping, linkField)
+	n.readsLink = mayRead(n.mapping, linkField) || mayRead(n.mapping, pageField)
 	for _, m := range n.mapping {
 		n.needs.Mapping = max(n.needs.Mapping, m.expr.workflowNeed())
 	}

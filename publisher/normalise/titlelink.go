@@ -6,12 +6,13 @@ import "slices"
 const (
 	titleField = "event.title"
 	linkField  = "event.link"
+	pageField  = "event.page"
 )
 
 // maxTitleChars limits event.title. It is the maximum length of PagerDuty's summary.
 const maxTitleChars = 1024
 
-func isTitleOrLink(name string) bool { return name == "title" || name == "link" }
+func isTitleOrLink(name string) bool { return name == "title" || name == "link" || name == "page" }
 
 // mayRead reports whether any entry of a Mapping may read this field of event.
 func mayRead(mapping []mappingEntry, field string) bool {

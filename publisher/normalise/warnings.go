@@ -114,7 +114,7 @@ func (n *Normaliser) agentOnlyFieldWarnings(s *selector) (warnings []Warning) {
 // fieldsKnownWithoutRow are the fields that the close of an alert has even if SCOM has deleted the
 // alert. The link is made of the id, but is not one of idFields: it is empty without a web console,
 // and all alarms share one.
-var fieldsKnownWithoutRow = slices.Concat(idFields, commonFields, []string{linkField})
+var fieldsKnownWithoutRow = slices.Concat(idFields, commonFields, []string{linkField, pageField})
 
 // fieldsChangedByClose are the fields that closing an alert changes.
 var fieldsChangedByClose = []string{"closed", "resolutionState", "lastModified", "lastModifiedBy", "resolvedBy",

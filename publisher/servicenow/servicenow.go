@@ -155,6 +155,7 @@ func additionalInfo(e *normalise.Event) string {
 		fields = []normalise.Field{
 			{"scomAlertId", e.ID.String()},
 			{"scomLink", e.Link()},
+			{"connectorLink", e.PageLink()},
 			{"scomSeverity", e.Alert.Severity.String()},
 			{"resolutionState", strconv.Itoa(int(e.Alert.ResolutionState))},
 			{"lastModified", e.LastModified()},
