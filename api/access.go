@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"crypto/subtle"
 	"fmt"
@@ -25,24 +26,32 @@ type access struct {
 	hostNames      func() []string            // the host names of this cluster's nodes, and of ConnectorUrl
 }
 
-// authorizeReader checks that a request has read access. It accepts the operator token and the mute
-// token too, so that the command line needs only one token.
+// authorizeReader checks that a request has read access. Every token but the callback token gives it, so
+// that the command line needs only one.
 func (s *server) authorizeReader(r *http.Request) error {
-	given := bearerOrBasicToken(r)
-	if s.isListed(r) || s.checkToken(r, "read", s.readToken, given) || s.checkToken(r, "operator", s.operatorToken, given) {
+	if s.isListed(r) {
 		return nil
 	}
+	viewer, err := s.viewerOf(r)
 	switch {
-	case s.hasMuteToken(r):
+	case viewer.may(rightRead):
 		return nil
 	case s.readToken.isUnusable():
 		return fmt.Errorf("Auth.ReadTokenFile: %w", errTokenFile)
 	case s.readToken.isConfigured():
-		return errReadToken
+		return cmp.Or(err, errReadToken)
 	case s.checkLocal(r) != nil:
-		return errReadNotLocal
+		return cmp.Or(err, errReadNotLocal)
 	}
 	return nil
+}
+
+// viewerOf returns who has sent a read request: by the browser's logon, or else by its token.
+func (s *server) viewerOf(r *http.Request) (caller, error) {
+	if c := s.loggedOn(r); c.may(rightRead) {
+		return c, nil
+	}
+	return s.holderOf(r, bearerOrBasicToken(r))
 }
 
 func (s *server) mayRead(r *http.Request) bool { return s.authorizeReader(r) == nil }
@@ -70,24 +79,22 @@ func (s *server) isOperator(r *http.Request) bool {
 	if !s.operatorToken.isConfigured() {
 		return s.checkLocal(r) == nil
 	}
-	return s.checkToken(r, "operator", s.operatorToken, bearerOrBasicToken(r))
+	viewer, _ := s.viewerOf(r) // after an error, it has no rights
+	return viewer.may(rightOperate)
 }
 
-// bearerOrBasicToken returns the Bearer token or, since a browser cannot send that, the password of
-// Basic authentication.
+// bearerOrBasicToken returns the Bearer token, or else the password of Basic authentication.
 func bearerOrBasicToken(r *http.Request) string {
-	given, ok := bearerToken(r)
-	if !ok {
-		_, given, _ = r.BasicAuth()
-	}
-	return given
+	_, password, _ := r.BasicAuth()
+	return cmp.Or(bearerToken(r), password)
 }
 
-// bearerToken returns the credentials in the Authorization header, and whether its scheme is
-// Bearer.
-func bearerToken(r *http.Request) (string, bool) {
+func bearerToken(r *http.Request) string {
 	scheme, given, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	return strings.TrimSpace(given), strings.EqualFold(scheme, "Bearer")
+	if !strings.EqualFold(scheme, "Bearer") {
+		return ""
+	}
+	return strings.TrimSpace(given)
 }
 
 // token is a secret that requests must carry. It is compared by its hash, so that timing reveals
@@ -124,34 +131,48 @@ func (s *server) checkToken(r *http.Request, kind string, t token, given string)
 	return line >= 0
 }
 
-// authorizeOperator checks that a request may write, and returns the operator's name for the audit
-// log.
+// credentials are what a write offers as proof of its rights.
+type credentials struct {
+	token string
+	// isForm lets the browser's logon count. Only a form has a one-time code against forged requests.
+	isForm bool
+}
+
+// authorizeWriter checks that a request has the needed rights, and returns its caller.
 //
-// If an operator token is configured, the request must carry it. Otherwise the request must come
-// from this machine. Three kinds of remote request can appear to be local, and each is recognised
-// by a header: a request through a local proxy (X-Forwarded-For and similar), a request from
-// another site's page in a local browser (Origin), and a request to a foreign host name that
-// resolves to this machine (Host).
-func (s *server) authorizeOperator(r *http.Request, given string, hasToken bool) (string, error) {
-	if isCrossOrigin(r) {
-		return "", errForeignPage
+// If no operator token is configured, a request from this machine has all rights. Three kinds of remote
+// request can appear to be local, and each is recognised by a header: a request through a local proxy
+// (X-Forwarded-For and similar), a request from another site's page in a local browser (Origin), and a
+// request to a foreign host name that resolves to this machine (Host).
+func (s *server) authorizeWriter(r *http.Request, given credentials, needed rights) (caller, error) {
+	holder, err := s.holderOf(r, given.token)
+	// A browser stays logged on for weeks, so an operator's actions ask for the token again.
+	if given.isForm && given.token == "" && needed != rightOperate {
+		holder = s.loggedOn(r)
 	}
-	if s.operatorToken.isUnusable() {
-		return "", fmt.Errorf("Auth.OperatorTokenFile: %w", errTokenFile)
+
+	notLocalErr := s.checkLocal(r)
+	switch {
+	case holder.IsPerson && holder.may(needed):
+		return holder, nil
+	case !s.operatorToken.isConfigured() && notLocalErr == nil:
+		return caller{Name: operatorLabel(r.Header.Get(operatorHeader), LocalOperator), Rights: operatorRights}, nil
+	case holder.may(needed), err != nil:
+		return holder, err
+	case holder.IsPerson:
+		return caller{}, errPersonOnly
+	case holder.may(rightMuteServers):
+		return caller{}, errMuteTokenOnly
+	case needed == rightMuteServers && given.token != "" && s.muteToken.isUnusable():
+		return caller{}, fmt.Errorf("Auth.MuteTokenFile: %w", errTokenFile)
+	case s.operatorToken.isUnusable():
+		return caller{}, fmt.Errorf("Auth.OperatorTokenFile: %w", errTokenFile)
+	case !s.operatorToken.isConfigured():
+		return caller{}, notLocalErr
+	case given.token == "":
+		return caller{}, errNoToken
 	}
-	if s.operatorToken.isConfigured() {
-		if !hasToken {
-			return "", errNoToken
-		}
-		if !s.checkToken(r, "operator", s.operatorToken, given) {
-			return "", errWrongToken
-		}
-		return operatorLabel(r.Header.Get(operatorHeader), "operator token"), nil
-	}
-	if err := s.checkLocal(r); err != nil {
-		return "", err
-	}
-	return operatorLabel(r.Header.Get(operatorHeader), LocalOperator), nil
+	return caller{}, errWrongToken
 }
 
 // checkLocal returns an error unless the request comes directly from this machine and is addressed
@@ -313,7 +334,7 @@ const LocalOperator = "somebody on this machine"
 func (s *server) requireReader(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := s.authorizeReader(r); err != nil {
-			writeError(w, err)
+			s.refuseReader(w, r, err)
 			return
 		}
 		h.ServeHTTP(w, r)

@@ -66,8 +66,9 @@ func TestOnlyTheFormsOfMutesTakeTheMuteToken(t *testing.T) {
 		n := acted()
 		n.operators = "s3cret"
 		n.muters = "patch3rs"
-		typed := url.Values{"token": {"patch3rs"}, "host": {host}, "alert": {"Disk"}, "for": {"1 day"}}
-		if got := press(t, n.handler(""), "/act/new-mute", typed); got.Code != want {
+		typed := url.Values{"host": {host}, "alert": {"Disk"}, "for": {"1 day"}}
+		h := n.handler("")
+		if got := pressAs(t, h, "/act/mute", typed, logOnWith(t, h, "patch3rs")); got.Code != want {
 			t.Errorf("the hosts %q: got %d, want %d", host, got.Code, want)
 		}
 	}

@@ -1,10 +1,13 @@
 package api
 
 import (
-	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/gorilla/mux"
@@ -23,10 +26,10 @@ type operatorAction struct {
 	plan               func(s *server, now v1.Status, f formValues) ([]string, error)
 	worksWithoutLeader bool
 	// do performs the action. by names the operator.
-	do      func(s *server, r *http.Request, by string, f formValues) (writeResult, error)
-	timeout time.Duration // for do; 0 means writeTimeout
-	// If muteToken allows that token, do must call checkMuteScope before it mutes anything.
-	muteToken muteTokenPolicy
+	do func(s *server, r *http.Request, by string, f formValues) (writeResult, error)
+	writeRoute
+	// leaderPath, if set, makes do run on the leader. It is the action's path between the nodes.
+	leaderPath string
 
 	title  string // of the page
 	button string // the label of the submit button
@@ -35,14 +38,10 @@ type operatorAction struct {
 	// requiredField, if set, returns the input for a target field that must be filled in before a
 	// plan is possible.
 	requiredField func(s *server, f formValues, zone *time.Location) page.Choice
-	// details, if set, returns the description of a mute that is shown above the plan. The call
-	// may take some seconds.
-	details func(s *server, r *http.Request, f formValues) (*page.MuteForm, error)
-	// detailFields name the form fields that details adds. Unlike targetFields, the user may change
-	// them.
-	detailFields []string
+	// preview, if set, is an action that shows what the entered values select, and changes nothing.
+	preview *operatorAction
 	// choices, if set, returns further inputs of the form.
-	choices func(now v1.Status, f formValues) []page.Choice
+	choices func(view page.Frame, f formValues) []page.Choice
 }
 
 // formValues holds the fields of a form or of a URL, by name.
@@ -59,25 +58,24 @@ var pageActions = map[string]operatorAction{
 	"retry-request":  retryRequestAction,
 	"remove-request": removeRequestAction,
 	"mute":           muteAction,
-	"new-mute":       newMuteAction,
+	"new-mute":       muteAction,
 	"end-mute":       endMuteAction,
 	"extend-mute":    extendMuteAction,
 }
 
+// commandActions are the actions that have a plan, but no page.
+var commandActions = map[string]operatorAction{"add-person": addPersonAction, "remove-person": removePersonAction}
+
 // plan serves the plan of the order in the URL. A refusal is part of the plan, so 404 means only
 // that this node does not know the action.
 func (s *server) plan(w http.ResponseWriter, r *http.Request) {
-	name := mux.Vars(r)["name"]
-	action, found := pageActions[name]
-	if !found {
-		action, found = maintenanceActions[name]
-	}
+	action, found := allActions()[mux.Vars(r)["name"]]
 	if !found {
 		writeError(w, errNoRoute)
 		return
 	}
 
-	effects, err := s.planOrder(r.Context(), action, urlValues(r))
+	effects, err := s.planOrder(r.Context(), action, firstOfEach(r.URL.Query()))
 	plan := v1.Plan{Effects: effects}
 	if err != nil {
 		plan.Refusal = new(errorBody(err))
@@ -96,20 +94,61 @@ func (s *server) planOrder(ctx context.Context, action operatorAction, f formVal
 	return action.plan(s, s.deps.Status(), f)
 }
 
-// actionRoute returns the API's handler for an action whose order is in the URL.
-func (s *server) actionRoute(action operatorAction) http.Handler {
-	timeout := cmp.Or(action.timeout, writeTimeout)
-	return s.requireWriter(action.muteToken, timeout, func(r *http.Request, by string) (writeResult, error) {
-		return action.do(s, r, by, urlValues(r))
-	})
+// allActions returns the actions that have a plan, by name.
+func allActions() map[string]operatorAction {
+	all := maps.Clone(pageActions)
+	maps.Copy(all, maintenanceActions)
+	maps.Copy(all, commandActions)
+	return all
+}
+
+// handleActionsOnLeader registers the actions that have a leaderPath.
+func (s *server) handleActionsOnLeader() {
+	all := slices.AppendSeq(slices.Collect(maps.Values(allActions())), maps.Values(alertActions))
+	for _, action := range append(all, previewMuteAction) {
+		if action.leaderPath == "" {
+			continue
+		}
+		s.handleOnLeader(http.MethodPost, action.leaderPath, action.writeRoute, func(r *http.Request, by string) (writeResult, error) {
+			if err := r.ParseForm(); err != nil {
+				return writeResult{}, fmt.Errorf("%w: %w", errBadRequest, err)
+			}
+			return action.do(s, r, by, firstOfEach(r.PostForm))
+		})
+	}
+}
+
+// perform carries out an authorised order, here or on the leader.
+func (s *server) perform(r *http.Request, by string, action operatorAction, f formValues) (writeResult, error) {
+	if action.leaderPath == "" {
+		return action.do(s, r, by, f)
+	}
+	order := url.Values{}
+	for name, value := range f {
+		if name != "token" {
+			order.Set(name, value)
+		}
+	}
+	toLeader, err := http.NewRequestWithContext(r.Context(), http.MethodPost, action.leaderPath, strings.NewReader(order.Encode()))
+	if err != nil {
+		return writeResult{}, err
+	}
+	toLeader.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	toLeader.RemoteAddr = r.RemoteAddr
+	return s.askLeader(toLeader, by)
 }
 
 // urlValues returns the parameters of the URL's query and path.
 func urlValues(r *http.Request) formValues {
+	f := firstOfEach(r.URL.Query())
+	maps.Copy(f, mux.Vars(r))
+	return f
+}
+
+func firstOfEach(all url.Values) formValues {
 	f := formValues{}
-	for name, values := range r.URL.Query() {
+	for name, values := range all {
 		f[name] = values[0]
 	}
-	maps.Copy(f, mux.Vars(r))
 	return f
 }

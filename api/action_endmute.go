@@ -15,7 +15,7 @@ import (
 // endMuteAction ends a mute early. A mute's ID may be typed in any letter case.
 var endMuteAction = operatorAction{
 	title: "End a mute", targetFields: []string{"id"}, button: "End it now", plan: planEndMute,
-	muteToken: allowsMuteToken,
+	writeRoute: muteRoute, leaderPath: "/act/end-mute",
 	do: func(s *server, r *http.Request, by string, f formValues) (writeResult, error) {
 		m, err := s.deps.Actions.EndMute(r.Context(), strings.ToLower(f["id"]), by)
 		if err != nil {

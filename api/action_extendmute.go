@@ -18,8 +18,9 @@ var extendMuteAction = operatorAction{
 	targetFields: []string{"id"},
 	button:       "Extend it",
 	plan:         planExtendMute,
-	muteToken:    allowsMuteToken,
-	choices: func(_ v1.Status, f formValues) []page.Choice {
+	writeRoute:   writeRoute{needs: rightMuteServers}, // a repeat would add the form's length again
+	leaderPath:   "/act/extend-mute",
+	choices: func(_ page.Frame, f formValues) []page.Choice {
 		return []page.Choice{muteLengthChoice("For how much longer", f)}
 	},
 	do: (*server).extendMute,

@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,11 +11,11 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gorilla/mux"
 
 	"scomconnector/api/page"
-	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
 )
 
@@ -34,9 +35,11 @@ func (s *server) submitActionForm(w http.ResponseWriter, r *http.Request) {
 		writeError(w, errNoRoute)
 		return
 	}
-	form, formErr := readForm(r, append(action.fieldNames(s.deps.Status()), "code", "token"))
-	if formErr == nil && form[previewField] != "" {
-		s.redirectToPreview(w, r, action, form)
+	form, formErr := readForm(r, append(action.fieldNames(), "code", "token"))
+	if formErr == nil && form[previewField] != "" { // it changes nothing, so it needs no one-time code
+		s.requireReader(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			s.renderAction(w, r, http.StatusOK, action, form, nil)
+		})).ServeHTTP(w, r)
 		return
 	}
 
@@ -47,19 +50,19 @@ func (s *server) submitActionForm(w http.ResponseWriter, r *http.Request) {
 
 // performForm authorises, performs and audits the order of a submitted form. formErr is the error
 // of readForm, which is reported only to an authorised client. If the order fails and the client may
-// not read the page, performForm responds with only the error, as JSON, and the outcome is nil.
+// not read the page, performForm responds with only the error, and the outcome is nil.
 func (s *server) performForm(
 	w http.ResponseWriter, r *http.Request, action operatorAction, form formValues, formErr error,
 ) (code int, outcome *page.Outcome) {
 	given := form["token"]
-	result, err := s.executeWrite(r, given, given != "", action.muteToken, cmp.Or(action.timeout, writeTimeout),
+	result, err := s.executeWrite(r, credentials{token: given, isForm: true}, action.writeRoute,
 		func(r *http.Request, by string) (result writeResult, err error) {
 			err = formErr
 			if err == nil {
 				err = s.codes.redeem(form["code"], action.formID(form), r.RemoteAddr)
 			}
 			if err == nil {
-				result, err = action.do(s, r, by, form)
+				result, err = s.perform(r, by, action, form)
 			}
 			result.auditText = "page: " + cmp.Or(result.auditText, action.describe(form))
 			return result, err
@@ -67,13 +70,18 @@ func (s *server) performForm(
 	if err == nil {
 		return http.StatusOK, &result.outcome
 	}
-	if !s.mayRead(r) && !s.operatorToken.matches(given) && !s.muteToken.matches(given) {
-		writeError(w, err)
+	readErr := s.authorizeReader(r)
+	if holder, _ := s.holderOf(r, given); !holder.may(rightRead) && readErr != nil {
+		if given == "" && isBrowser(r) { // the logon has ended while the page was open
+			s.refuseReader(w, r, readErr)
+		} else {
+			writeError(w, err)
+		}
 		return 0, nil
 	}
 
 	code, outcome = errorOutcome(err)
-	outcome.Next = formHint(err, outcome.Next)
+	outcome.Next = formHint(err, action.neededRights(), outcome.Next)
 	setErrorHeaders(w, code, err)
 	return code, outcome
 }
@@ -82,25 +90,15 @@ func (s *server) performForm(
 // nothing.
 const previewField = "preview"
 
-// redirectToPreview redirects to the form's page, which checks the client's read access. The button
-// cannot submit the form with GET, because the token would then be in the URL.
-func (s *server) redirectToPreview(w http.ResponseWriter, r *http.Request, a operatorAction, f formValues) {
-	query := url.Values{}
-	for _, name := range a.fieldNames(s.deps.Status()) {
-		if name != previewField && f[name] != "" {
-			query.Set(name, f[name])
-		}
-	}
-	address := url.URL{Path: r.URL.Path, RawQuery: query.Encode()}
-	http.Redirect(w, r, address.String(), http.StatusSeeOther)
-}
-
 // fieldNames returns the fields that the form may have, besides its one-time code and the operator
 // token.
-func (a operatorAction) fieldNames(status v1.Status) []string {
-	names := slices.Concat(a.targetFields, a.detailFields)
+func (a operatorAction) fieldNames() []string {
+	names := slices.Clone(a.targetFields)
+	if a.preview != nil {
+		names = append(names, previewField)
+	}
 	if a.choices != nil {
-		for _, c := range a.choices(status, nil) {
+		for _, c := range a.choices(page.Frame{Zone: time.UTC}, nil) {
 			names = append(names, c.Name)
 		}
 	}
@@ -126,8 +124,10 @@ func (a operatorAction) formID(f formValues) string {
 }
 
 // formHint replaces a hint that is meant for API clients with one that fits a form.
-func formHint(err error, hint string) string {
+func formHint(err error, needed rights, hint string) string {
 	switch {
+	case errors.Is(err, errNoToken) && needed != rightOperate:
+		return "log on with your own token"
 	case errors.Is(err, errNoToken), errors.Is(err, errWrongToken):
 		return "paste the content of the token file, which is named below the field"
 	case errors.Is(err, ErrForceRequired):
@@ -136,18 +136,31 @@ func formHint(err error, hint string) string {
 	return hint
 }
 
-func (s *server) formAccess(r *http.Request, policy muteTokenPolicy) page.Access {
-	access := page.Access{
-		Barred:    s.formDeniedReason(r),
-		AsksToken: s.operatorToken.isConfigured(),
-		TokenFile: s.operatorTokenFile,
+// formAccess returns what the client needs to submit a form that needs these rights.
+func (s *server) formAccess(r *http.Request, needed rights) page.Access {
+	if needed == rightOperate {
+		return page.Access{Barred: s.formDeniedReason(r), AsksToken: s.operatorToken.isConfigured(), TokenFile: s.operatorTokenFile}
 	}
-	if policy == allowsMuteToken && s.muteToken.isConfigured() {
-		access.TakesMuteToken = true
-		access.AsksToken = access.AsksToken || access.Barred != ""
-		access.Barred = ""
+	if _, err := s.authorizeWriter(r, credentials{isForm: true}, needed); err != nil {
+		return page.Access{LogonURL: logonPath + "?next=" + url.QueryEscape(r.URL.RequestURI())}
 	}
-	return access
+	return page.Access{}
+}
+
+// addPreview shows in the form what its values select. That can read all open alerts from SCOM, so neither
+// a client with only read access nor another site's page in a logged-on browser may cause it.
+func (s *server) addPreview(r *http.Request, view *page.Form, preview operatorAction, f formValues) {
+	c, err := s.authorizeWriter(r, credentials{isForm: true}, preview.neededRights())
+	if err != nil || isCrossOrigin(r) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(withCaller(r.Context(), c), preview.timeout)
+	defer cancel()
+	result, err := s.perform(r.WithContext(ctx), c.Name, preview, f)
+	view.Mute = result.outcome.Mute
+	if err != nil {
+		view.Mute = &page.MuteForm{PreviewFailure: previewFailure(err)}
+	}
 }
 
 // renderAction writes an action's page. outcome is nil until the form has been submitted.
@@ -159,7 +172,7 @@ func (s *server) renderAction(
 		Title:   action.title,
 		Outcome: outcome,
 		Hidden:  formValues{},
-		Access:  s.formAccess(r, action.muteToken),
+		Access:  s.formAccess(r, action.neededRights()),
 		Path:    r.URL.EscapedPath(),
 	}
 	for _, name := range action.targetFields {
@@ -178,16 +191,17 @@ func (s *server) renderAction(
 		confirmed["force"] = "true"
 		confirmed["unlocked"] = "true"
 		effects, err := s.planOrder(r.Context(), action, confirmed)
-		if err == nil && action.details != nil {
-			view.Mute, err = action.details(s, r, f)
-		}
 		switch {
 		case err == nil:
 			view.Outlook = effects
 			view.Button = action.button
 			view.Code = s.codes.issue(action.formID(f), r.RemoteAddr)
 			if action.choices != nil {
-				view.Choices = action.choices(s.deps.Status(), f)
+				view.Choices = action.choices(view.Frame, f)
+			}
+			view.HasPreview = action.preview != nil
+			if view.HasPreview && outcome == nil {
+				s.addPreview(r, &view, *action.preview, f)
 			}
 		case outcome == nil:
 			code, view.Outcome = errorOutcome(err)

@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -11,28 +12,41 @@ import (
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/hostname"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/lists"
 )
 
-// muteAction mutes alerts like the one whose name, host and object are in the URL. The operator
-// chooses a scope: how widely the mute selects, such as this alert on this host, or everything on
-// this host (see muteScope).
+// muteAction is the full mute form. Its URL may fill in the fields host, alert and object.
 var muteAction = operatorAction{
-	title:        "Mute alerts",
-	targetFields: []string{"host", "alert", "object", "sent"},
-	button:       "Mute",
-	plan:         planMute,
-	muteToken:    allowsMuteToken,
-	details:      (*server).muteDetails,
-	detailFields: []string{"scope", previewField},
-	choices:      muteChoices,
-	do: func(s *server, r *http.Request, by string, f formValues) (writeResult, error) {
-		scope, err := chosenScope(f)
-		if err != nil {
-			return writeResult{}, err
+	title:      "New mute",
+	button:     "Mute",
+	writeRoute: slowMuteRoute, // the result shows the matching alerts
+	leaderPath: "/act/mute",
+	plan:       planMute,
+	choices:    muteChoices,
+	preview:    &previewMuteAction,
+	do:         (*server).addTypedMute,
+}
+
+var previewMuteAction = operatorAction{
+	writeRoute: slowMuteRoute,
+	leaderPath: "/act/preview-mute",
+	do: func(s *server, r *http.Request, _ string, f formValues) (writeResult, error) {
+		result := writeResult{auditText: "preview of a mute; nothing was changed"}
+		if f["host"]+f["alert"]+f["object"]+f[previewField] == "" {
+			return result, nil
 		}
-		return s.addMuteFromForm(r, by, scope.selection, f)
+		order, notes, err := s.typedMuteOrder(r.Context(), f)
+		if err == nil {
+			err = checkMuteScope(r.Context(), order.MuteSelection)
+		}
+		if err != nil {
+			return result, err
+		}
+		preview, err := s.deps.Actions.PreviewMute(r.Context(), order)
+		result.outcome.Mute = &page.MuteForm{What: preview.Mute.String(), Notes: notes, Preview: &preview}
+		return result, err
 	},
 }
 
@@ -70,17 +84,11 @@ var muteLengths = []muteLength{
 }
 
 var muteEndings = []page.Radio{
-	{
-		Value: string(v1.AtEndAll),
-		Label: "Send every open alert that was held back",
-		Hint: "A new alert of a failed backup pages then. So does a one-off error that is long over, " +
-			"because a rule's alert never closes by itself.",
-	},
+	{Value: string(v1.AtEndAll), Label: "Send all that is still open", Hint: "Also a rule's one-off error that is long over."},
 	{
 		Value: string(v1.AtEndMonitors),
-		Label: "Page for unhealthy monitors, but not for rules that failed meanwhile",
-		Hint: "For patching and reboots. A backup that failed during the mute pages only if it fails again, " +
-			"as does any rule. Destinations that do not page still get every open alert that was held back.",
+		Label: "Page only for unhealthy monitors",
+		Hint:  "For patching. A backup that failed meanwhile pages only if it fails again.",
 	},
 }
 
@@ -91,57 +99,6 @@ func planMute(_ *server, status v1.Status, _ formValues) ([]string, error) {
 		return nil, ErrWitnessMute
 	}
 	return v1.MutedAlertEffects(), nil
-}
-
-// muteDetails lists the scopes, that is, the narrower and wider selections that the form offers.
-// For an operator, it also lists the alerts that the chosen scope matches.
-func (s *server) muteDetails(r *http.Request, f formValues) (*page.MuteForm, error) {
-	chosen, err := chosenScope(f)
-	if err != nil {
-		return nil, err
-	}
-
-	target := newMuteTarget(f)
-	form := &page.MuteForm{Sent: f["sent"] == "true", Notes: target.notes}
-	for _, scope := range target.scopes() {
-		form.Scopes = append(form.Scopes, page.MuteScope{
-			Name:    scope.name,
-			Label:   scope.label,
-			What:    scope.selection.String(),
-			Reach:   scope.coverage,
-			Current: scope.name == chosen.name,
-		})
-	}
-
-	if s.mayPreviewMute(r) {
-		form.CanPreview = true
-		s.addMutePreview(r.Context(), form, chosen.selection)
-	}
-	return form, nil
-}
-
-// mayPreviewMute reports whether the request may have all open alerts read from SCOM, to show which
-// of them a mute matches. If the connector uses SCOM's SDK, such a read delays the polls. So
-// neither a client with only read access nor another site's page in an operator's browser may cause
-// it.
-func (s *server) mayPreviewMute(r *http.Request) bool {
-	isOwnPage := r.Method == http.MethodGet && !isCrossOrigin(r)
-	return isOwnPage && (s.isOperator(r) || s.hasMuteToken(r))
-}
-
-// addMutePreview adds the alerts that match selection to the form. It reads all open alerts from
-// SCOM, so it must be called only for a client that may mute. A failure is only noted in the form,
-// because another selection may still work.
-func (s *server) addMutePreview(ctx context.Context, form *page.MuteForm, selection v1.MuteSelection) {
-	// The duration does not affect which alerts match.
-	order := v1.MuteOrder{MuteSelection: selection, Seconds: int64(time.Hour / time.Second)}
-	preview, err := s.deps.Actions.PreviewMute(ctx, order)
-	if err != nil {
-		reason := strings.TrimPrefix(err.Error(), ErrInvalidMute.Error()+": ")
-		form.PreviewFailure = human.Sentence("The matching alerts are not shown: " + page.ClipError(reason))
-		return
-	}
-	form.Preview = &preview
 }
 
 // muteLengthChoice returns the field that chosenMuteLength reads.
@@ -162,25 +119,83 @@ func chosenMuteLength(f formValues) (time.Duration, error) {
 	return chosen.length, nil
 }
 
-// muteChoices are the fields that every form for a new mute has.
-func muteChoices(_ v1.Status, f formValues) []page.Choice {
-	ending := page.Choice{Name: "end", Label: "When the mute ends", Radios: muteEndings, Selected: string(v1.AtEndAll)}
-	if f["end"] == string(v1.AtEndMonitors) {
-		ending.Selected = f["end"]
-	}
+// startLayout is the format of a browser's field for a date and a time.
+const startLayout = "2006-01-02T15:04"
 
-	return []page.Choice{
+func muteChoices(view page.Frame, f formValues) []page.Choice {
+	choices := []page.Choice{
+		{
+			Name:      "host",
+			Label:     "Hosts",
+			Hint:      "Such as `web01` or `web*`, one on each line, or a table from Excel. Empty means every host.",
+			Selected:  f["host"],
+			Multiline: true,
+		},
+		{Name: "alert", Label: "Only this alert (its whole name)", Selected: f["alert"], MaxLength: maxMuteAlert, Verbatim: true},
+		{Name: "object", Label: "Only this object, such as C:", Selected: f["object"], MaxLength: maxMuteObject, Verbatim: true},
+		{Name: "from", Label: "From (empty means now)", Selected: f["from"], IsTime: true},
+		// The leader reads the start, and must use the zone in which this page shows it.
+		{Name: "zone", Options: []string{zoneField(view)}},
 		muteLengthChoice("For how long", f),
-		ending,
-		{Name: "author", Label: "Your name", Selected: f["author"], MaxLength: maxOperatorName, Required: true},
-		{Name: "comment", Label: "Comment (optional)", Selected: f["comment"], MaxLength: maxMuteComment},
+		{Name: "end", Label: "At its end", Radios: muteEndings, Selected: cmp.Or(f["end"], string(v1.AtEndAll))},
+		{Name: "comment", Label: "Comment", Selected: f["comment"], MaxLength: maxMuteComment},
 	}
+	if view.IsPerson {
+		return choices
+	}
+	return append(choices, page.Choice{Name: "author", Label: "Your name", Selected: f["author"], MaxLength: maxOperatorName, Required: true})
 }
 
-// addMuteFromForm mutes the selection with the values entered for muteChoices. The result's body is
-// the new v1.Mute.
-func (s *server) addMuteFromForm(r *http.Request, by string, selection v1.MuteSelection, f formValues) (writeResult, error) {
-	order, err := newMuteOrder(selection, f)
+// typedMuteOrder reads the form. The notes say how a pasted table was understood.
+func (s *server) typedMuteOrder(ctx context.Context, f formValues) (order v1.MuteOrder, notes []string, err error) {
+	order = v1.MuteOrder{
+		MuteSelection: v1.MuteSelection{Alert: strings.TrimSpace(f["alert"]), Object: strings.TrimSpace(f["object"])},
+		Comment:       f["comment"],
+		AtEnd:         v1.AtEnd(cmp.Or(f["end"], string(v1.AtEndAll))),
+	}
+	length, err := chosenMuteLength(formValues{"for": cmp.Or(f["for"], defaultMuteLength)})
+	if err != nil {
+		return order, nil, err
+	}
+	order.Seconds = int64(length / time.Second)
+	if f["from"] != "" {
+		if order.From, err = time.ParseInLocation(startLayout, f["from"], s.parseZone(f["zone"])); err != nil {
+			return order, nil, fmt.Errorf("%w: the start must be like 2026-01-31T22:00, not %q", ErrInvalidMute, human.Clip(f["from"], 40))
+		}
+	}
+
+	pasted, err := s.pastedHosts(ctx, f["host"])
+	if errors.Is(err, hostname.ErrSeveralColumns) {
+		err = fmt.Errorf("%w: paste only one of them", err)
+	}
+	if err != nil {
+		return order, nil, fmt.Errorf("%w: the list of hosts %w", ErrInvalidMute, err)
+	}
+	order.SetHosts(pasted.Hosts)
+	if pasted.Heading != "" {
+		notes = append(notes, fmt.Sprintf("Its hosts are those below the heading %q.", human.Clip(pasted.Heading, 60)))
+	}
+	if pasted.Warning != "" {
+		notes = append(notes, "The list "+pasted.Warning+".")
+	}
+	return order, notes, nil
+}
+
+func (s *server) pastedHosts(ctx context.Context, text string) (hostname.Selection, error) {
+	if strings.TrimSpace(text) == "" {
+		return hostname.Selection{}, nil
+	}
+	table, err := hostname.ReadTable(text)
+	if err != nil {
+		return hostname.Selection{}, err
+	}
+	return table.Hosts("", func() []string { return s.deps.Actions.Computers(ctx) })
+}
+
+// addTypedMute adds the form's mute, and then shows which alerts it matches, so that a typing error is
+// noticed even without a preview.
+func (s *server) addTypedMute(r *http.Request, by string, f formValues) (writeResult, error) {
+	order, notes, err := s.typedMuteOrder(r.Context(), f)
 	if err != nil {
 		return writeResult{}, err
 	}
@@ -192,7 +207,6 @@ func (s *server) addMuteFromForm(r *http.Request, by string, selection v1.MuteSe
 		err := fmt.Errorf("%w: the author's name is blank", ErrInvalidMute)
 		return writeResult{}, &HintedError{Err: err, Hint: "enter your name"}
 	}
-
 	added, err := s.addMute(r, author, order)
 	if author != by {
 		added.auditText += "; author: " + v1.OneLine(author)
@@ -202,30 +216,17 @@ func (s *server) addMuteFromForm(r *http.Request, by string, selection v1.MuteSe
 	}
 
 	mute := added.body.(v1.Mute)
-	period := fmt.Sprintf("Mute `%s` is active until %s.", mute.ID, human.UTC(mute.Until))
-	added.outcome = page.Outcome{
-		Text:    human.Join(" ", period, page.MuteEnding(mute), v1.RepeatsNote),
-		Warning: mute.Warning,
-		Next:    muteEndsItself,
+	form := &page.MuteForm{What: mute.String(), Notes: notes}
+	if preview, err := s.deps.Actions.PreviewMute(r.Context(), order); err != nil {
+		form.PreviewFailure = previewFailure(err)
+	} else {
+		form.Preview = &preview
 	}
+	added.outcome.Mute = form
 	return added, nil
 }
 
-func newMuteOrder(selection v1.MuteSelection, f formValues) (v1.MuteOrder, error) {
-	length, err := chosenMuteLength(f)
-	if err != nil {
-		return v1.MuteOrder{}, err
-	}
-	atEnd := v1.AtEnd(cmp.Or(f["end"], string(v1.AtEndAll)))
-	if atEnd != v1.AtEndAll && atEnd != v1.AtEndMonitors {
-		return v1.MuteOrder{}, fmt.Errorf("%w: %q is not a choice for the mute's end",
-			errBadRequest, human.Clip(f["end"], 40))
-	}
-
-	return v1.MuteOrder{
-		MuteSelection: selection,
-		Comment:       f["comment"],
-		Seconds:       int64(length / time.Second),
-		AtEnd:         atEnd,
-	}, nil
+func previewFailure(err error) string {
+	reason := strings.TrimPrefix(err.Error(), ErrInvalidMute.Error()+": ")
+	return human.Sentence("There is no preview: " + page.ClipError(reason))
 }

@@ -64,7 +64,7 @@ func TestActsSayWhatWillHappenAndDoIt(t *testing.T) {
 		{"/act/transfer", url.Values{"to": {"secondary"}, "force": {"true"}}, nil,
 			func(n *node) []string { return n.office.got }, "transfer to=secondary force=true by somebody on this machine", "done secondary is the leader.", "page: transfer"},
 		{"/act/retry-request?id=00c0ffee00c0fff0", nil,
-			[]string{"returns to the outbox", "resolution state 249", "the monitor is unhealthy", "rejects the request and it is parked again"},
+			[]string{"returns to the outbox", "(acknowledge,", "the monitor is unhealthy", "rejects the request and it is parked again"},
 			func(n *node) []string { return n.closes.called }, "retry 00c0ffee00c0fff0", "done Request 00c0ffee00c0fff0 is in the outbox again.",
 			`page: parked request \"00c0ffee00c0fff0\" put back`},
 		{"/act/remove-request?id=00c0ffee00c0fff0", nil, []string{"removed permanently. Nothing is sent to SCOM.", "continue to disagree"},
@@ -247,7 +247,7 @@ func TestSettingsPageShowsEveryVersion(t *testing.T) {
 		says []string
 	}{
 		"/settings": {200, []string{"Version 2", "by alice", `{"Filter": ""}`,
-			"General Filter Severity > 0 ScomServers[0] UserId <b>svc</b> Defaults", "Failback auto", "Versions Version 2", "file of primary"}},
+			"Versions Version 2", "file of primary"}},
 		"/settings?version=1":     {200, []string{"Version 1", "{}"}},
 		"/settings?version=9":     {404, []string{"version 9: not found", "Versions Version 2"}},
 		"/settings?version=bogus": {400, []string{"version must be a number"}},

@@ -6,9 +6,11 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/gorilla/mux"
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -51,6 +53,9 @@ type Deps struct {
 	Parked            Parked
 	Cursors           Cursors
 	Leadership        Leadership
+	Leader            Leader
+	People            People
+	Alerts            Alerts
 	Closes            CloseSubmitter
 	Senders           SenderTracker
 	LogLevels         LogLevels
@@ -70,18 +75,18 @@ type Records interface {
 	// Trace returns the outcomes and timelines of the alerts that match q. Its error may wrap
 	// ErrTooManySearches, ErrInvalidQuery or ErrNoRecord.
 	Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error)
-	// Latest lists the most recently changed alerts, with their outcomes only. It uses the time
-	// zone of q, and is cheap. Its error may wrap ErrNoRecord.
-	Latest(ctx context.Context, q v1.TraceQuery) (v1.Trace, error)
-	// History summarises the delivery of the last days.
-	History(ctx context.Context) v1.History
+	// History summarises the delivery of the last days, without History.Hour.
+	History() v1.History
+	// LastHour counts the outcomes of the last hour's changes.
+	LastHour(ctx context.Context) v1.HistoryHour
 	// Minutes calls each for every recorded minute, oldest first, until each returns an error.
 	Minutes(each func(v1.HistoryMinute) error) error
 }
 
 // Actions are the operations that the leader performs for an operator. Its methods may be called
 // concurrently, and block until the result is known or ctx is done. Those that write can also
-// return the errors of any write, such as ErrNoLeader.
+// return the errors of any write, such as ErrNoLeader. All but Send and ResolveDestination are called
+// through askLeader.
 type Actions interface {
 	// Try retries an unreachable server now. Its error may wrap ErrRetryTooSoon, ErrLogonRejected
 	// or ErrRetryNotRun.
@@ -92,8 +97,7 @@ type Actions interface {
 	// Send sends an alert regardless of the Filter. Its error may wrap ErrAlertNotFound or
 	// ErrUnknownDestination.
 	Send(ctx context.Context, o v1.SendOrder, by string) (v1.Sent, error)
-	// SendOpen sends a destination its open alerts again. Its error may wrap ErrUnknownDestination
-	// or ErrSendUnconfirmed.
+	// SendOpen sends a destination its open alerts again. Its error may wrap ErrUnknownDestination.
 	SendOpen(ctx context.Context, o v1.OpenOrder) (v1.OpenSent, error)
 	// Simulate makes a dry run of the settings in text with SCOM's alerts. Its error may wrap
 	// ErrSimulationNotRun.
@@ -103,8 +107,7 @@ type Actions interface {
 	TestSettings(ctx context.Context, text []byte, force bool) ([]v1.ServerTest, error)
 	// ConfirmVanished confirms that the alerts which SCOM no longer returns are really gone. It
 	// also confirms that the open alerts which were skipped when the cluster was rebuilt from a
-	// backup need not be sent. It returns both counts. On a node that does not poll, its error
-	// wraps ErrNotLeader.
+	// backup need not be sent. It returns both counts.
 	ConfirmVanished(ctx context.Context) (v1.Vanished, error)
 	// Mute adds a mute. If the same request was made a moment ago, it returns the existing mute.
 	// Its error may wrap ErrInvalidMute.
@@ -120,7 +123,7 @@ type Actions interface {
 	// 8 s for SCOM, and succeeds even if SCOM is unreachable.
 	PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePreview, error)
 	// Computers returns the computers that SCOM lists, without their domains. It returns none if they
-	// cannot be read within 10 s.
+	// cannot be read within 8 s.
 	Computers(ctx context.Context) []string
 }
 
@@ -137,8 +140,16 @@ const (
 	maxScrapes = 4
 )
 
-// New returns the handler for all HTTP routes of a node.
-func New(cfg Config, deps Deps) http.Handler {
+// Handlers serve a node's HTTP routes.
+type Handlers struct {
+	http.Handler // for browsers and scripts
+	// Forwarded serves the requests that other nodes pass to the leader. It trusts them, so it must be
+	// served only on connections of members, with a context from WithForwarder.
+	Forwarded http.Handler
+}
+
+// New returns the handlers of a node.
+func New(cfg Config, deps Deps) Handlers {
 	s := &server{
 		deps:        deps,
 		defaultZone: cmp.Or(cfg.Location, time.Local),
@@ -154,6 +165,8 @@ func New(cfg Config, deps Deps) http.Handler {
 			hostNames:      deps.HostNames,
 		},
 		invalidLimiter:    newInvalidLimiter(),
+		guesses:           newGuessLimiter(),
+		forwardSlots:      make(chan struct{}, maxForwarded),
 		submitSlots:       make(chan struct{}, maxSubmitting),
 		waitSlots:         make(chan struct{}, maxWaiting),
 		listenerSlots:     make(chan struct{}, maxListeners),
@@ -168,7 +181,7 @@ func New(cfg Config, deps Deps) http.Handler {
 		Timeout:             10 * time.Second,
 	})
 
-	return s.secure(normalizeClosePath(routes(s, metrics)))
+	return Handlers{Handler: s.secure(normalizeClosePath(routes(s, metrics))), Forwarded: s.leaderRoutes}
 }
 
 // NewServer returns an http.Server with limits for untrusted connections. The caller sets ErrorLog
@@ -203,6 +216,10 @@ type server struct {
 	defaultZone       *time.Location // for a browser that does not send its time zone
 	operatorTokenFile string
 	invalidLimiter    *invalidLimiter
+	guesses           *guessLimiter
+	leaderRoutes      *mux.Router   // holds a leaderRoute for each request that needs the leader
+	forwardSlots      chan struct{} // semaphore for requests to the leader
+	peopleMu          sync.Mutex    // held while a person is added, so that no name is taken twice
 	audit             *auditLog
 	codes             *formCodes
 	submitSlots       chan struct{} // semaphore for close requests that are being submitted

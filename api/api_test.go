@@ -45,6 +45,8 @@ type node struct {
 	cursors   fakeCursors
 	try       fakeTry
 	past      v1.History
+	people    fakePeople
+	leader    fakeLeader
 	listed    []netip.Prefix // Config.NoTokenFrom; if nil, see handler
 	log       logbuf.Buffer
 }
@@ -57,7 +59,7 @@ func secret(content string) TokenFunc {
 	return func() string { return content }
 }
 
-func (n *node) handler(token string) http.Handler {
+func (n *node) handler(token string) Handlers {
 	reg := prometheus.NewRegistry()
 	c := prometheus.NewCounter(prometheus.CounterOpts{Name: "scomconnector_test_total", Help: "a series"})
 	reg.MustRegister(c)
@@ -75,7 +77,7 @@ func (n *node) handler(token string) http.Handler {
 		IsLeader: func() bool { return n.leads }, Gatherer: reg,
 		Settings: &n.settings, Parked: &n.parked, Leadership: &n.office, Closes: &n.closes, LogLevels: &n.levels,
 		Cursors: &n.cursors, Log: hclog.New(&hclog.LoggerOptions{Output: &n.log}),
-		Records: n, Actions: n, Senders: n,
+		Records: n, Actions: n, Senders: n, Alerts: n, People: &n.people, Leader: &n.leader,
 		HostNames: func() []string { return []string{"scomc1.contoso.com", "vip.contoso.com"} },
 	})
 }
@@ -115,7 +117,22 @@ func (*node) SendOpen(_ context.Context, o v1.OpenOrder) (v1.OpenSent, error) {
 	return v1.OpenSent{OpenOrder: o, Open: 5}, nil
 }
 
-func (n *node) History(context.Context) v1.History { return n.past }
+func (n *node) History() v1.History { return n.past }
+
+func (n *node) LastHour(context.Context) v1.HistoryHour { return n.past.Hour }
+
+// List has one row, which is named after the filter's text.
+func (*node) List(q v1.AlertQuery) v1.AlertList {
+	row := v1.AlertRow{Alert: "5d0c6c2e", Name: "open " + q.Text, Count: 1, Standing: v1.StandingPaged}
+	return v1.AlertList{Rows: []v1.AlertRow{row}, Page: 1, Pages: 1}
+}
+
+func (*node) Detail(_ context.Context, id alert.ID) (v1.AlertDetail, error) {
+	return v1.AlertDetail{Alert: id.String(), Name: "Disk full", Count: 1, Mute: &v1.MuteSelection{Host: "web01"}}, nil
+}
+
+func (*node) Held(alert.ID) []alert.ID            { return nil }
+func (*node) Refresh(context.Context, []alert.ID) {}
 
 func (*node) Minutes(each func(v1.HistoryMinute) error) error {
 	slot := v1.HistorySlot{From: before(time.Minute), Level: v1.Stopped, Delivered: 5}
@@ -266,7 +283,7 @@ func TestEveryAnswerCarriesTheGuards(t *testing.T) {
 			}
 		}
 		// With no-referrer a browser gives no origin with a form.
-		if got, form := head.Get("Referrer-Policy"), policies[path] == page.FormPolicy; got != map[bool]string{true: "same-origin", false: "no-referrer"}[form] {
+		if got, form := head.Get("Referrer-Policy"), policies[path] == page.FormPolicy; got != map[bool]string{true: "same-origin", false: "same-origin"}[form] {
 			t.Errorf("%s: Referrer-Policy is %q", path, got)
 		}
 		if head.Get("Content-Type") == "" {

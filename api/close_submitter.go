@@ -41,6 +41,9 @@ type CloseRequest struct {
 	Fields         map[string]string // TicketId, Owner, CustomField1...
 	IdempotencyKey string            // from the Idempotency-Key header
 	From           string            // describes the sender
+	// IsFromPage is set for an order about an alert that the connector has shown. No destination knows
+	// of the change, so all are sent it.
+	IsFromPage bool
 
 	// A sender that serves several connectors sets these conditions. They are checked only if this
 	// connector does not remember having sent the alert.

@@ -9,7 +9,9 @@
 // The routes are:
 //
 //	GET /                the Overview, with /page.js to keep it up to date
-//	GET /alerts, ...     the other pages: /alerts, /history, /destinations, /mutes, /scom, /cluster, /settings, /help
+//	GET /alerts, ...     the other pages: /alerts, /history, /destinations, /mutes, /system, /settings, /help
+//	GET /alerts/ID       an alert or a summary; POST acknowledges, closes or mutes it
+//	GET /logon           a form for a token; POST sets the cookie
 //	GET /act/...         an action's plan and form, such as a failover or a mute; POST submits the form
 //	GET /maintenance     the leader, the effect of maintenance, and a form; POST submits the form
 //	GET /healthz         200 while the process can work, else 503 with one reason on each line
@@ -34,8 +36,8 @@
 //
 // The same template renders a page and the fragment that a server-sent event carries; the script
 // only inserts the fragment. Scripts also supply the reader's time zone, and show links to the
-// other nodes when this node stops responding. Without scripts, most live pages reload. Each
-// action has a page of its own, so that a reload cannot erase a half-typed token.
+// other nodes when this node stops responding. Without scripts, most live pages reload. A page with a
+// form is not live, so that a reload cannot erase a half-typed token.
 //
 // Reading, close requests and changes each need a token. If a token is not configured, only the
 // node's own machine has its rights, since anyone logged on there could change the files anyway.
@@ -45,7 +47,8 @@
 // their reasons only to readers.
 //
 // A write never takes its token from Basic authentication, which browsers send automatically. Every
-// change is logged, and every rejected change is logged or counted.
+// change is logged, and every rejected change is logged or counted. A request that needs the leader is
+// authorised where it arrives, and then passed on by askLeader.
 //
 // Close requests usually come from moobots, which are scripts that run inside Moogsoft. These
 // requests have more lenient rules, since moobots seldom retry: any number of slashes and any
@@ -53,7 +56,7 @@
 // with a "success" field, and status 200 means that the request is in the replicated outbox or
 // needs no action.
 //
-// Forms follow the rules for changes, and carry the token in a field. Since old browsers send no
-// Origin with a form, they also carry a one-time code, which is valid only for that form and for
-// the machine that loaded the page.
+// Forms follow the rules for changes. Those of people may rely on the logon's cookie, and those of
+// operators carry the token in a field. Since old browsers send no Origin with a form, each also carries
+// a one-time code, which is valid only for that form and for the machine that loaded the page.
 package api

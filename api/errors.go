@@ -14,6 +14,8 @@ import (
 type statusError struct {
 	code       int
 	text, hint string
+	retryAfter string // replaces the usual Retry-After of the code
+	kind       error  // the error that it stood for on the leader; may be nil
 }
 
 func newStatusError(code int, text, hint string) error {
@@ -21,6 +23,8 @@ func newStatusError(code int, text, hint string) error {
 }
 
 func (e *statusError) Error() string { return e.text }
+
+func (e *statusError) Unwrap() error { return e.kind }
 
 // Errors for the implementations of Deps to return. Others are declared next to their handlers.
 var (
@@ -46,8 +50,8 @@ var (
 	ErrStalled = newStatusError(http.StatusServiceUnavailable, "nothing was changed",
 		"fix the problem that the status page shows, then retry")
 	// ErrNotLeader means that the request must go to another node, which the wrapping error names.
-	ErrNotLeader = newStatusError(http.StatusConflict, "this node does not poll",
-		"send the request to the leader, which /api/v1/status names")
+	ErrNotLeader = newStatusError(http.StatusConflict, "only the leader can do this",
+		"send the request to the leader, or upgrade all nodes to the same release")
 	// ErrNoEvent means that a parked entry has no event that could be sent.
 	ErrNoEvent = newStatusError(http.StatusConflict, "this cannot be sent again",
 		"after the cause is fixed, scomconnector cursors rewind reads SCOM again from a given time; parked remove deletes the entry")
@@ -70,7 +74,7 @@ var (
 	errMethod = newStatusError(http.StatusMethodNotAllowed, "this address does not allow that method",
 		"the Allow header lists the allowed methods")
 	errReadToken = newStatusError(http.StatusUnauthorized, "a token is needed to read",
-		"send Authorization: Bearer with the content of ReadTokenFile; in a browser give it as the password, with any name")
+		"send Authorization: Bearer with the content of ReadTokenFile, or give it as the password of Basic, with any name")
 	errReadNotLocal = newStatusError(http.StatusForbidden,
 		"without a read token only this machine may read: at localhost, and not through a proxy",
 		"set Auth.ReadTokenFile in the node's node.json, or list this client in Auth.NoTokenFrom, and restart the node")
@@ -154,21 +158,23 @@ func errorBody(err error) v1.Error {
 	return body
 }
 
+// retryAfter returns the Retry-After header of an error, or "".
+func retryAfter(code int, err error) string {
+	if statusErr, ok := errors.AsType[*statusError](err); ok && statusErr.retryAfter != "" {
+		return statusErr.retryAfter
+	}
+	return map[int]string{http.StatusServiceUnavailable: shortRetryAfter, http.StatusTooManyRequests: longRetryAfter}[code]
+}
+
 // setErrorHeaders sets Retry-After or WWW-Authenticate if the status calls for it.
 func setErrorHeaders(w http.ResponseWriter, code int, err error) {
-	switch code {
-	case http.StatusServiceUnavailable:
-		w.Header().Set("Retry-After", shortRetryAfter)
-	case http.StatusTooManyRequests:
-		after := longRetryAfter
-		if errors.Is(err, ErrRetryTooSoon) {
-			after = shortRetryAfter
-		}
+	if after := retryAfter(code, err); after != "" {
 		w.Header().Set("Retry-After", after)
-	case http.StatusUnauthorized:
+	}
+	if code == http.StatusUnauthorized {
 		scheme := `Bearer realm="scomconnector"`
-		// Browsers support only Basic, and Moogsoft's script for close requests sends its user and
-		// password only after a Basic challenge.
+		// PowerShell, and Moogsoft's script for close requests, send their user and password only
+		// after a Basic challenge.
 		if errors.Is(err, errReadToken) || errors.Is(err, errNoCallbackToken) {
 			scheme = `Basic realm="scomconnector", charset="UTF-8"`
 		}

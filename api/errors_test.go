@@ -17,7 +17,7 @@ func TestAnUnknownAddressGetsAPageOnlyInABrowser(t *testing.T) {
 		{"/act/nothing", "text/html", "", 404, "text/html"},
 		{"/nothing", "*/*", "", 404, "application/json"},
 		{"/api/v1/nothing", "text/html", "", 404, "application/json"},
-		{"/nothing", "text/html", "read-token", 401, "application/json"},
+		{"/nothing", "text/html", "read-token", 401, "text/html"},
 	} {
 		r, w := httptest.NewRequest(http.MethodGet, c.path, nil), httptest.NewRecorder()
 		r.Header.Set("Accept", c.accept)

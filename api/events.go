@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync"
 	"time"
@@ -53,10 +54,11 @@ const (
 type topic struct {
 	format, page string
 	zone         *time.Location
+	filters      url.Values
 }
 
 // topicKey is a topic in a form that can be compared.
-type topicKey struct{ format, page, zone string }
+type topicKey struct{ format, page, zone, filters string }
 
 // latestEvent returns changeKeyOf the current status, and a function that renders the event for a
 // topic. It refreshes the cached status if that is too old.
@@ -71,7 +73,8 @@ func (s *server) latestEvent(ctx context.Context, t topic) (changeKey string, re
 		cache.events = map[topicKey]func() (string, error){}
 	}
 
-	key := topicKey{format: t.format, page: t.page, zone: t.zone.String() + cache.fetchedAt.In(t.zone).Format("-0700")}
+	zone := t.zone.String() + cache.fetchedAt.In(t.zone).Format("-0700")
+	key := topicKey{format: t.format, page: t.page, zone: zone, filters: t.filters.Encode()}
 	status := cache.status
 	if cache.events[key] == nil {
 		cache.events[key] = sync.OnceValues(func() (string, error) {
@@ -85,7 +88,7 @@ func (s *server) latestEvent(ctx context.Context, t topic) (changeKey string, re
 // renderEventData renders the payload of an event.
 func (s *server) renderEventData(ctx context.Context, t topic, status v1.Status) (string, error) {
 	if t.format == formatPage {
-		return s.renderLivePage(ctx, t.page, page.Frame{Status: status, Zone: t.zone, Update: true})
+		return s.renderLivePage(ctx, t.page, page.Frame{Status: status, Zone: t.zone, Query: t.filters, Update: true})
 	}
 	text, err := marshalJSON(status)
 	return string(text), err
@@ -123,7 +126,7 @@ func (s *server) events(w http.ResponseWriter, r *http.Request) {
 	switch as := r.URL.Query().Get("as"); as {
 	case "", formatStatus:
 	case formatPage:
-		wanted = topic{format: formatPage, page: r.URL.Query().Get("page"), zone: s.lenientFrame(r).Zone}
+		wanted = topic{format: formatPage, page: r.URL.Query().Get("page"), zone: s.lenientFrame(r).Zone, filters: filtersOf(r.URL.Query())}
 	default:
 		writeError(w, fmt.Errorf("%w: as=%s; it can be status or page", errBadRequest, human.Clip(as, 40)))
 		return

@@ -32,6 +32,12 @@ func everyRoute(t *testing.T) []served {
 		path, err := r.GetPathTemplate()
 		methods, methodsErr := r.GetMethods()
 		for _, m := range methods {
+			if path == logonPath || path == "/logoff" { // anybody may try these; see logon_test.go
+				continue
+			}
+			if path == "/alerts/{id}" {
+				path = someAlertPage
+			}
 			if !strings.Contains(path, "{act}") {
 				all = append(all, served{m, variable.ReplaceAllString(path, "x")})
 				continue
@@ -70,7 +76,7 @@ func (s served) ask(h http.Handler, change ...func(*http.Request)) *httptest.Res
 // formWith sends the token as a page's form does, if the route takes a form.
 func (s served) formWith(token string) func(*http.Request) {
 	return func(r *http.Request) {
-		if s.path == "/maintenance" || strings.HasPrefix(s.path, "/act/") {
+		if s.path == "/maintenance" || s.path == someAlertPage || strings.HasPrefix(s.path, "/act/") {
 			r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 			r.Body, r.ContentLength = io.NopCloser(strings.NewReader("token="+token)), -1
 		}

@@ -13,9 +13,11 @@ import (
 // form or a script do with the content security policy.
 var securityHeaders = []struct{ name, value string }{
 	{"Content-Security-Policy", page.StaticPolicy},
-	{"X-Content-Type-Options", "nosniff"},           // untrusted text is never interpreted as a page
-	{"X-Frame-Options", "DENY"},                     // for browsers that do not support frame-ancestors
-	{"Referrer-Policy", "no-referrer"},              // other sites do not learn the address of a node
+	{"X-Content-Type-Options", "nosniff"}, // untrusted text is never interpreted as a page
+	{"X-Frame-Options", "DENY"},           // for browsers that do not support frame-ancestors
+	// Other sites do not learn the address of a node. With no-referrer, browsers would send "null" as a
+	// form's origin, which could be any site.
+	{"Referrer-Policy", "same-origin"},
 	{"Cross-Origin-Resource-Policy", "same-origin"}, // other sites cannot embed or measure a response
 	{"Cross-Origin-Opener-Policy", "same-origin"},
 	{"Permissions-Policy", "camera=(), geolocation=(), microphone=()"},

@@ -31,7 +31,7 @@ func (s *server) historyPage(w http.ResponseWriter, r *http.Request) {
 	}
 	var text string
 	if form.Get("as") == "part" {
-		text, err = s.pages.HistoryFragment(frame, s.deps.Records.History(r.Context()))
+		text, err = s.pages.HistoryFragment(frame, s.deps.Records.History())
 	} else {
 		text, err = s.renderLivePage(r.Context(), "history", frame)
 	}
@@ -39,7 +39,9 @@ func (s *server) historyPage(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *server) history(w http.ResponseWriter, r *http.Request) {
-	writeJSON(w, http.StatusOK, s.deps.Records.History(r.Context()))
+	history := s.deps.Records.History()
+	history.Hour = s.deps.Records.LastHour(r.Context())
+	writeJSON(w, http.StatusOK, history)
 }
 
 // historyColumns is the header row of the CSV.

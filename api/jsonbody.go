@@ -49,6 +49,14 @@ func readJSONBody(r *http.Request, into any) error {
 	return nil
 }
 
+func readBody(r *http.Request) ([]byte, error) {
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		return nil, cmp.Or(asTooLarge(err), fmt.Errorf("%w: its body is incomplete: %w", errBadRequest, err))
+	}
+	return body, nil
+}
+
 // asTooLarge returns errTooLarge if err comes from the limit on the body's size, and otherwise nil.
 func asTooLarge(err error) error {
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {

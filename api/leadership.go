@@ -82,8 +82,8 @@ func planTransfer(_ *server, status v1.Status, f formValues) ([]string, error) {
 
 // transferChoices writes the intended leader into the form. Otherwise, if that node became the leader
 // while the form was open, submitting the form would fail over again.
-func transferChoices(status v1.Status, f formValues) []page.Choice {
-	successor, _ := safety.Successor(&status, status.Leader)
+func transferChoices(view page.Frame, f formValues) []page.Choice {
+	successor, _ := safety.Successor(&view.Status, view.Leader)
 	return []page.Choice{
 		{Name: "to", Options: []string{cmp.Or(f["to"], successor.Node)}},
 		{Name: "force", Label: "Force, even if that node cannot reach SCOM or a destination, or has a different password"},

@@ -25,7 +25,7 @@ var maintenanceActions = map[string]operatorAction{
 		},
 	},
 	"takeover": {
-		title: "takeover", plan: planTakeover, timeout: takeoverTimeout, worksWithoutLeader: true,
+		title: "takeover", plan: planTakeover, writeRoute: writeRoute{timeout: takeoverTimeout}, worksWithoutLeader: true,
 		do: func(s *server, r *http.Request, by string, f formValues) (writeResult, error) {
 			return s.takeOver(r, by, v1.TakeoverOrder{Force: f.isTicked("force")})
 		},
@@ -95,7 +95,7 @@ func (s *server) takeOver(r *http.Request, by string, order v1.TakeoverOrder) (w
 	l, err := s.deps.Leadership.TakeOver(r.Context(), order, by)
 	result := leadershipResult("takeover by "+s.deps.Status().Node+auditFlag(order.Force, "forced"), l, err)
 	result.outcome.Text = page.LeaderText(l.Leader)
-	result.outcome.Next = "When the other node returns, check on the Cluster page what was merged from it."
+	result.outcome.Next = "When the other node returns, check on the System page what was merged from it."
 	return result, err
 }
 
@@ -128,7 +128,7 @@ func (s *server) renderMaintenance(w http.ResponseWriter, r *http.Request, code 
 		Node:         f["node"],
 		Action:       f["action"],
 		Sticky:       outcome != nil && outcome.Refused && f.isTicked("sticky"),
-		Access:       s.formAccess(r, operatorOnly),
+		Access:       s.formAccess(r, rightOperate),
 		Code:         s.codes.issue(maintenanceActions["maintenance"].formID(f), r.RemoteAddr),
 		TakeoverCode: s.codes.issue(maintenanceActions["takeover"].formID(f), r.RemoteAddr),
 	})

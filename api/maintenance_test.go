@@ -109,7 +109,7 @@ func TestMaintenancePageSaysWhatWillHappen(t *testing.T) {
 		"an only node": {alone, []string{"This is the only node."}},
 		"one in maintenance": {both, []string{"not safe to stop primary. This is refused, even with force: secondary (scomc2.contoso.com) is in maintenance",
 			"End maintenance of secondary (scomc2.contoso.com) secondary can become leader again. primary remains the leader."}},
-		"no leader": {unknown, []string{"This is refused, even with force: the cluster has no leader"}},
+		"no leader": {unknown, []string{"Maintenance Current state Leader none"}},
 		"a sibling out of reach": {func() v1.Status { s := broken(); s.Members[1].Maintenance = false; return s }(),
 			[]string{"secondary (scomc2.contoso.com) is unreachable (secondary does not answer: connect: no route to host)", "It is not safe to stop primary"}},
 		"a sibling without vote": {novote, []string{"This is refused, even with force: secondary (scomc2.contoso.com) has no vote yet"}},
@@ -167,8 +167,8 @@ func TestMaintenanceFormIsPlainAndAccessible(t *testing.T) {
 			t.Errorf("the shown has %s", bad)
 		}
 	}
-	if got := strings.Count(shown, `<form method="post" action="/maintenance"`); got != 2 || strings.Count(shown, "<form method=") != 2 {
-		t.Errorf("%d forms that are posted to /maintenance, want 2", got)
+	if got := strings.Count(shown, `<form method="post" action="/maintenance"`); got != 1 || strings.Count(shown, "<form method=") != 1 {
+		t.Errorf("%d forms that are posted to /maintenance, want only the takeover's", got)
 	}
 	for _, field := range regexp.MustCompile(`<(?:input|select)[^>]*>`).FindAllString(shown, -1) {
 		id := regexp.MustCompile(`id="([^"]+)"`).FindStringSubmatch(field)
@@ -240,7 +240,7 @@ func TestMaintenanceByForm(t *testing.T) {
 		{broken(), []string{"node", "secondary", "action", "leave", "sticky", "true"}, "leave secondary force=false sticky=false" + me,
 			[]string{"done secondary has left maintenance and can become leader again."}},
 		{lonely(), []string{"node", "secondary", "action", "takeover", "force", "true"}, "takeover force=true" + me,
-			[]string{"done primary is the leader.", "Cluster page"}},
+			[]string{"done primary is the leader.", "System page"}},
 	} {
 		n := &node{status: c.s}
 		h := n.handler("")

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
 )
@@ -29,6 +30,12 @@ var (
 		"use the Primary or the Secondary; nothing was changed")
 )
 
+// The handlers of these routes must call checkMuteScope before they mute anything.
+var (
+	muteRoute     = writeRoute{needs: rightMuteServers, isRepeatable: true}
+	slowMuteRoute = writeRoute{needs: rightMuteServers, isRepeatable: true, timeout: remoteTimeout}
+)
+
 func (s *server) mutes(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, v1.MuteList{Mutes: s.deps.Status().Mutes})
 }
@@ -50,7 +57,12 @@ func (s *server) addMute(r *http.Request, by string, o v1.MuteOrder) (writeResul
 	if mute.Comment != "" {
 		auditText += "; comment: " + v1.OneLine(mute.Comment)
 	}
-	return writeResult{body: mute, auditText: auditText}, nil
+	period := fmt.Sprintf("Mute `%s` is active until %s.", mute.ID, human.UTC(mute.Until))
+	if !mute.Active {
+		period = fmt.Sprintf("Mute `%s` is planned from %s until %s.", mute.ID, human.UTC(mute.From), human.UTC(mute.Until))
+	}
+	outcome := page.Outcome{Text: human.Join(" ", period, page.MuteEnding(mute)), Warning: mute.Warning, Next: muteEndsItself}
+	return writeResult{body: mute, auditText: auditText, outcome: outcome}, nil
 }
 
 func (s *server) previewMute(r *http.Request, _ string, o v1.MuteOrder) (writeResult, error) {

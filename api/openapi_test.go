@@ -120,7 +120,8 @@ func TestOpenAPINamesEveryField(t *testing.T) {
 		reflect.TypeFor[v1.Members](), reflect.TypeFor[v1.Leadership](), reflect.TypeFor[v1.LogLevel](),
 		reflect.TypeFor[v1.CursorList](), reflect.TypeFor[v1.RewindOrder](), reflect.TypeFor[v1.Rewound](), reflect.TypeFor[v1.TryOrder](), reflect.TypeFor[v1.Tried](), reflect.TypeFor[v1.Trace](), reflect.TypeFor[v1.Simulation](), reflect.TypeFor[v1.Sent](), reflect.TypeFor[v1.History](),
 		reflect.TypeFor[v1.Plan](), reflect.TypeFor[v1.MuteList](), reflect.TypeFor[v1.MuteOrder](), reflect.TypeFor[v1.MutePreview](),
-		reflect.TypeFor[v1.ComputerList](),
+		reflect.TypeFor[v1.ComputerList](), reflect.TypeFor[v1.AlertList](), reflect.TypeFor[v1.AlertDetail](), reflect.TypeFor[v1.AlertsChanged](),
+		reflect.TypeFor[v1.PersonList](), reflect.TypeFor[v1.NewPerson](), reflect.TypeFor[v1.RemovedPerson](),
 		reflect.TypeFor[v1.MaintenanceOrder](), reflect.TypeFor[v1.TransferOrder](), reflect.TypeFor[v1.TakeoverOrder](),
 	} {
 		compareSchema(t, schemas, typ, seen)
@@ -166,7 +167,7 @@ func compareSchema(t *testing.T, schemas map[string]any, typ reflect.Type, seen 
 		want = "[action]"
 	case "RewindOrder":
 		want = "[to]"
-	case "TransferOrder", "TakeoverOrder":
+	case "TransferOrder", "TakeoverOrder", "MuteSelection":
 		want = nil
 	}
 	if got := at(t, schemas, typ.Name())["required"]; got != want {

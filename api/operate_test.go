@@ -41,7 +41,7 @@ func (*fakeSettings) Preview(context.Context, SettingsChange) (v1.SettingsPrevie
 
 func (f *fakeSettings) Values(string) []page.Setting {
 	return []page.Setting{
-		{Entry: "ScomServers[0]", Key: "UserId", Text: "<b>svc</b>"}, {Key: "Filter", Text: "Severity > 0"}, {Key: "Failback", Text: "auto", Default: true},
+		{Entry: "ScomServers[0]", Key: "UserId", Text: "<b>svc</b>"}, {Key: "Filter", Text: "Severity > 0"}, {Key: "Failback", Text: "auto"},
 	}
 }
 
@@ -209,7 +209,7 @@ func TestOperatorToken(t *testing.T) {
 		{"none, at the machine", nil, 401, "a token is needed"},
 		{"wrong", []func(*http.Request){header("Authorization", "Bearer s3cre")}, 401, "not the operator token"},
 		{"longer", []func(*http.Request){header("Authorization", "Bearer s3crets")}, 401, "not the operator token"},
-		{"empty", []func(*http.Request){header("Authorization", "Bearer ")}, 401, "not the operator token"},
+		{"empty", []func(*http.Request){header("Authorization", "Bearer ")}, 401, "a token is needed"},
 		{"the one for reading", []func(*http.Request){header("Authorization", "Bearer r3ader")}, 401, "not the operator token"},
 		// A browser sends this by itself once it knows it, for anybody's page.
 		{"as a browser's password", []func(*http.Request){header("Authorization", "Basic YW55Ym9keTpzM2NyZXQ=")}, 401, "a token is needed"},

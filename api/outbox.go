@@ -30,7 +30,7 @@ var retryRequestAction = operatorAction{
 			auditText: fmt.Sprintf("parked request %q put back into the outbox", human.Clip(f["id"], 64)),
 			outcome: page.Outcome{
 				Text: "Request " + f["id"] + " is in the outbox again.",
-				Next: "Check its state on the SCOM page, under Close requests.",
+				Next: "Check its state on the System page, under Close requests.",
 			},
 		}, s.deps.Closes.Retry(r.Context(), f["id"])
 	},

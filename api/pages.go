@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"net/http"
+	"net/url"
 	"slices"
 	"time"
 
@@ -14,7 +15,14 @@ import (
 // the node's zone and an error is returned too.
 func (s *server) frame(r *http.Request) (page.Frame, error) {
 	zone, err := s.zoneOf(r)
-	return page.Frame{Status: s.deps.Status(), Zone: zone, Paused: r.URL.Query().Get("refresh") == "off"}, err
+	viewer := s.loggedOn(r)
+	return page.Frame{
+		Status:   s.deps.Status(),
+		Zone:     zone,
+		Query:    r.URL.Query(),
+		Viewer:   viewer.Name,
+		IsPerson: viewer.IsPerson,
+	}, err
 }
 
 // lenientFrame is frame for a page that can ignore an invalid time zone. The page's footer names
@@ -29,19 +37,17 @@ func (s *server) lenientFrame(r *http.Request) page.Frame {
 func (s *server) renderLivePage(ctx context.Context, name string, frame page.Frame) (string, error) {
 	switch name {
 	case "", "overview":
-		return s.pages.Overview(frame, s.deps.Records.History(ctx))
+		return s.pages.Overview(frame, s.deps.Records.History(), s.alertList(ctx, v1.AlertQuery{}))
 	case "alerts":
-		return s.latestAlerts(ctx, frame)
+		return s.renderOpenAlerts(ctx, frame)
 	case "history":
-		return s.pages.History(frame, s.deps.Records.History(ctx))
+		return s.pages.History(frame, s.deps.Records.History())
 	case "destinations":
-		return s.pages.Destinations(frame, s.deps.Records.History(ctx).Hour, s.redactedSettingValues(frame.Config))
+		return s.pages.Destinations(frame, s.redactedSettingValues(frame.Config))
 	case "mutes":
 		return s.pages.Mutes(frame)
-	case "scom":
-		return s.pages.SCOM(frame)
-	case "cluster":
-		return s.pages.Cluster(frame)
+	case "system":
+		return s.pages.System(frame)
 	}
 	return s.pages.StateLine(frame)
 }
@@ -87,9 +93,16 @@ func (s *server) overviewPage(w http.ResponseWriter, r *http.Request) {
 	if form := r.URL.Query(); form.Get("as") == "update" {
 		frame.Update = true
 		name = form.Get("page")
+		frame.Query = filtersOf(form)
 	}
 	text, err := s.renderLivePage(r.Context(), name, frame)
 	writePage(w, http.StatusOK, text, err)
+}
+
+// filtersOf returns the query of the page that requests an update.
+func filtersOf(update url.Values) url.Values {
+	filters, _ := url.ParseQuery(update.Get("filters")) // the page itself has ignored a malformed part too
+	return filters
 }
 
 func scriptHandler(text string) http.HandlerFunc {
@@ -109,7 +122,6 @@ func (s *server) settingsPage(w http.ResponseWriter, r *http.Request) {
 		code, view.Outcome = errorOutcome(err)
 	}
 	view.Shown.Text = s.deps.Settings.HideInAddresses(view.Shown.Text) // even from an operator, whose screen others see
-	view.Values = s.deps.Settings.Values(view.Shown.Text)
 
 	view.Kept = map[uint64][]page.Setting{}
 	for _, version := range view.Versions {
@@ -135,10 +147,8 @@ func writePage(w http.ResponseWriter, code int, text string, err error) {
 	sendHTML(w, page.LivePolicy, code, text, err)
 }
 
-// writeFormPage is writePage with the headers that let the browser submit a form.
+// writeFormPage is writePage for a page that may take a token, and so runs no script.
 func writeFormPage(w http.ResponseWriter, code int, text string, err error) {
-	// With no-referrer, browsers send "null" as a form's origin, which could be any site.
-	w.Header().Set("Referrer-Policy", "same-origin")
 	sendHTML(w, page.FormPolicy, code, text, err)
 }
 

@@ -21,7 +21,7 @@ type Parked interface {
 	Entry(pipeline, key string) (v1.ParkedPayload, error)
 	// Remove deletes an entry that an operator has dealt with. Nothing is sent.
 	Remove(ctx context.Context, pipeline, key string) error
-	// Resend makes the leader send an entry again, and waits for the destination's response. After
+	// Resend runs on the leader. It sends an entry again, and waits for the destination's response. After
 	// ErrNoEvent, ErrDestinationDown or ErrRejectedAgain, the entry stays parked.
 	Resend(ctx context.Context, pipeline, key string) (v1.ParkedRetried, error)
 }
@@ -61,7 +61,7 @@ var removeAlertAction = operatorAction{
 
 var retryAlertAction = operatorAction{
 	title: "Send a parked alert again", targetFields: []string{"pipeline", "key"}, button: "Send it again now",
-	timeout: resendTimeout,
+	writeRoute: writeRoute{timeout: resendTimeout, isRepeatable: true}, leaderPath: "/act/retry-alert",
 	plan: func(s *server, _ v1.Status, f formValues) ([]string, error) {
 		return s.planParked(f, "is sent again, in its current state in SCOM.",
 			"If that has not been fixed, the alert is rejected again and stays parked.")

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"crypto/sha256"
 	"maps"
 	"net"
 	"net/netip"
@@ -79,4 +80,39 @@ func hostOf(remoteAddr string) string {
 		return remoteAddr
 	}
 	return host
+}
+
+// maxRememberedGuesses limits the memory of a guessLimiter.
+const maxRememberedGuesses = 10_000
+
+// guessLimiter limits how fast a network can try different tokens, whether they are right or wrong. A
+// token that the network has sent before is no guess. So a script with an outdated token locks nobody
+// out, and working clients continue while somebody next to them guesses. It is safe for concurrent use.
+type guessLimiter struct {
+	limiter *invalidLimiter
+
+	mu    sync.Mutex // guards tried
+	tried map[[sha256.Size]byte]bool
+}
+
+func newGuessLimiter() *guessLimiter {
+	return &guessLimiter{limiter: newInvalidLimiter(), tried: map[[sha256.Size]byte]bool{}}
+}
+
+// allow reports whether the token may be checked.
+func (g *guessLimiter) allow(remoteAddr, token string) bool {
+	key := sha256.Sum256([]byte(clientNetwork(remoteAddr) + " " + token))
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.tried[key] {
+		return true
+	}
+	if !g.limiter.allow(remoteAddr) {
+		return false
+	}
+	if len(g.tried) >= maxRememberedGuesses {
+		clear(g.tried)
+	}
+	g.tried[key] = true
+	return true
 }

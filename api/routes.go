@@ -2,7 +2,6 @@ package api
 
 import (
 	"net/http"
-	"time"
 
 	"github.com/gorilla/mux"
 
@@ -19,12 +18,24 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 
 	get := func(path string, h http.Handler) { r.Handle(path, h).Methods(http.MethodGet, http.MethodHead) }
 	read := func(path string, h http.HandlerFunc) { get(path, s.requireReader(h)) }
-	write := func(method, path string, timeout time.Duration, h writeHandler) {
-		r.Handle(path, s.requireWriter(operatorOnly, timeout, h)).Methods(method)
+	s.leaderRoutes = mux.NewRouter().SkipClean(true)
+	write := func(method, path string, route writeRoute, h writeHandler) {
+		r.Handle(path, s.requireWriter(route, h)).Methods(method)
 	}
-	postMute := func(path string, timeout time.Duration, h writeHandler) {
-		r.Handle(path, s.requireWriter(allowsMuteToken, timeout, h)).Methods(http.MethodPost)
+	writeOnLeader := func(method, path string, route writeRoute, h writeHandler) {
+		s.handleOnLeader(method, path, route, h)
+		write(method, path, route, s.askLeader)
 	}
+	act := func(method, path string, action operatorAction) {
+		write(method, path, action.writeRoute, func(r *http.Request, by string) (writeResult, error) {
+			return s.perform(r, by, action, urlValues(r))
+		})
+	}
+	s.handleActionsOnLeader()
+	s.handleOnLeader(http.MethodGet, alertsPath, writeRoute{}, s.listAlerts)
+	s.handleOnLeader(http.MethodGet, alertsPath+"/{id}", writeRoute{}, s.describeAlert)
+	s.handleOnLeader(http.MethodGet, tracePath, writeRoute{}, s.searchRecord)
+
 	get("/healthz", http.HandlerFunc(s.healthz))
 	get("/readyz", http.HandlerFunc(s.readyz))
 	get("/leader", http.HandlerFunc(s.leader))
@@ -45,8 +56,9 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	read("/", s.overviewPage)
 	read("/destinations", s.livePageHandler("destinations"))
 	read("/mutes", s.livePageHandler("mutes"))
-	read("/scom", s.livePageHandler("scom"))
-	read("/cluster", s.livePageHandler("cluster"))
+	read("/system", s.livePageHandler("system"))
+	read("/scom", s.livePageHandler("system"))
+	read("/cluster", s.livePageHandler("system"))
 	read("/page.js", scriptHandler(page.Script))
 	read("/zone.js", scriptHandler(page.ZoneScript))
 	read("/settings", s.settingsPage)
@@ -55,40 +67,57 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	read("/maintenance", s.maintenancePage)
 	read("/act/{act}", s.actionPage)
 	read("/api/v1/plans/{name}", s.plan)
-	read("/api/v1/trace", s.trace)
+	read(tracePath, s.trace)
 	read("/history", s.historyPage)
 	read("/api/v1/history", s.history)
 	read("/alerts", s.alertsPage)
+	read("/alerts/{id}", s.alertPage)
+	read(alertsPath, s.openAlerts)
+	read(alertsPath+"/{id}", s.openAlert)
+	read("/api/v1/people", s.people)
 	read("/api/v1/events", s.events)
+	get(logonPath, http.HandlerFunc(s.logonPage))
 
 	r.Handle(closePath, http.HandlerFunc(s.handleClose)).Methods(http.MethodPost)
-	r.Handle("/api/v1/parked-requests/{id}/retry", s.actionRoute(retryRequestAction)).Methods(http.MethodPost)
-	r.Handle("/api/v1/parked-requests/{id}", s.actionRoute(removeRequestAction)).Methods(http.MethodDelete)
-	write(http.MethodPut, "/api/v1/config", remoteTimeout, s.applyConfig)
-	write(http.MethodPost, "/api/v1/config/preview", writeTimeout, s.previewConfig)
-	write(http.MethodPost, "/api/v1/config/proxy-passwords", remoteTimeout, withJSONBody(s.proxyPasswords))
-	write(http.MethodPost, "/api/v1/config/test", remoteTimeout, s.testConfig)
-	r.Handle(parkedPath+"/retry", s.actionRoute(retryAlertAction)).Methods(http.MethodPost)
-	r.Handle(parkedPath, s.actionRoute(removeAlertAction)).Methods(http.MethodDelete)
-	write(http.MethodPost, "/api/v1/cursors/rewind", writeTimeout, withJSONBody(s.rewind))
-	write(http.MethodPost, "/api/v1/reconcile/confirm", writeTimeout, s.confirmVanished)
-	write(http.MethodPost, "/api/v1/simulate", remoteTimeout, s.simulate)
-	r.Handle("/api/v1/alerts/{id}/send", s.actionRoute(sendAction)).Methods(http.MethodPost)
-	write(http.MethodPost, "/api/v1/alerts/send-open", remoteTimeout, withJSONBody(s.sendOpen))
-	postMute("/api/v1/mutes", writeTimeout, withJSONBody(s.addMute))
-	postMute("/api/v1/mutes/preview", remoteTimeout, withJSONBody(s.previewMute))
-	postMute("/api/v1/mutes/computers", remoteTimeout, s.listComputers)
-	r.Handle("/api/v1/mutes/{id}", s.actionRoute(endMuteAction)).Methods(http.MethodDelete)
-	r.Handle("/api/v1/mutes/{id}/extend", s.actionRoute(extendMuteAction)).Methods(http.MethodPost)
-	write(http.MethodPost, "/api/v1/try", remoteTimeout, withJSONBody(s.try))
-	write(http.MethodPost, "/api/v1/maintenance", writeTimeout, withJSONBody(s.maintain))
-	write(http.MethodPost, "/api/v1/transfer", writeTimeout, withJSONBody(s.transferTo))
-	write(http.MethodPost, "/api/v1/takeover", takeoverTimeout, withJSONBody(s.takeOver))
-	write(http.MethodPut, "/api/v1/loglevel", writeTimeout, withJSONBody(s.setLogLevel))
-	write(http.MethodPost, "/api/v1/loglevel", writeTimeout, withJSONBody(s.setLogLevel))
-	write(http.MethodDelete, "/api/v1/members/{id}", writeTimeout, s.removeMember)
-	r.Handle("/maintenance", http.HandlerFunc(s.submitMaintenanceForm)).Methods(http.MethodPost)
-	r.Handle("/act/{act}", http.HandlerFunc(s.submitActionForm)).Methods(http.MethodPost)
+	act(http.MethodPost, "/api/v1/parked-requests/{id}/retry", retryRequestAction)
+	act(http.MethodDelete, "/api/v1/parked-requests/{id}", removeRequestAction)
+	act(http.MethodPost, parkedPath+"/retry", retryAlertAction)
+	act(http.MethodDelete, parkedPath, removeAlertAction)
+	act(http.MethodPost, alertsPath+"/{id}/send", sendAction)
+	act(http.MethodPost, alertsPath+"/{id}/acknowledge", acknowledgeAction)
+	act(http.MethodPost, alertsPath+"/{id}/close", closeAction)
+	act(http.MethodDelete, "/api/v1/mutes/{id}", endMuteAction)
+	act(http.MethodPost, "/api/v1/mutes/{id}/extend", extendMuteAction)
+	act(http.MethodPost, "/api/v1/people/{name}", addPersonAction)
+	act(http.MethodDelete, "/api/v1/people/{name}", removePersonAction)
+
+	slow := writeRoute{timeout: remoteTimeout}
+	slowRepeatable := writeRoute{timeout: remoteTimeout, isRepeatable: true}
+	writeOnLeader(http.MethodPut, "/api/v1/config", slowRepeatable, s.applyConfig)
+	writeOnLeader(http.MethodPost, "/api/v1/config/preview", writeRoute{isRepeatable: true}, s.previewConfig)
+	writeOnLeader(http.MethodPost, "/api/v1/config/test", slow, s.testConfig) // a repeat would log on again
+	writeOnLeader(http.MethodPost, "/api/v1/reconcile/confirm", writeRoute{}, s.confirmVanished)
+	writeOnLeader(http.MethodPost, "/api/v1/simulate", slowRepeatable, s.simulate)
+	writeOnLeader(http.MethodPost, alertsPath+"/send-open", slow, withJSONBody(s.sendOpen)) // a repeat could page twice
+	writeOnLeader(http.MethodPost, "/api/v1/try", slowRepeatable, withJSONBody(s.try))
+	writeOnLeader(http.MethodPost, "/api/v1/mutes", muteRoute, withJSONBody(s.addMute))
+	writeOnLeader(http.MethodPost, "/api/v1/mutes/preview", slowMuteRoute, withJSONBody(s.previewMute))
+	writeOnLeader(http.MethodPost, "/api/v1/mutes/computers", slowMuteRoute, s.listComputers)
+
+	write(http.MethodPost, "/api/v1/config/proxy-passwords", slow, withJSONBody(s.proxyPasswords))
+	write(http.MethodPost, "/api/v1/cursors/rewind", writeRoute{}, withJSONBody(s.rewind))
+	write(http.MethodPost, "/api/v1/maintenance", writeRoute{}, withJSONBody(s.maintain))
+	write(http.MethodPost, "/api/v1/transfer", writeRoute{}, withJSONBody(s.transferTo))
+	write(http.MethodPost, "/api/v1/takeover", writeRoute{timeout: takeoverTimeout}, withJSONBody(s.takeOver))
+	write(http.MethodPut, "/api/v1/loglevel", writeRoute{}, withJSONBody(s.setLogLevel))
+	write(http.MethodPost, "/api/v1/loglevel", writeRoute{}, withJSONBody(s.setLogLevel))
+	write(http.MethodDelete, "/api/v1/members/{id}", writeRoute{}, s.removeMember)
+
+	r.HandleFunc("/maintenance", s.submitMaintenanceForm).Methods(http.MethodPost)
+	r.HandleFunc("/act/{act}", s.submitActionForm).Methods(http.MethodPost)
+	r.HandleFunc("/alerts/{id}", s.submitAlertForm).Methods(http.MethodPost)
+	r.HandleFunc(logonPath, s.logOn).Methods(http.MethodPost)
+	r.HandleFunc("/logoff", logOff).Methods(http.MethodPost)
 	return r
 }
 

@@ -25,10 +25,6 @@ var (
 	ErrNoSyncBack = newStatusError(http.StatusUnprocessableEntity,
 		"it is unknown which alerts have ended at the destination",
 		"send single alerts with scomconnector send ID, or all open alerts with send --open")
-	// ErrSendUnconfirmed means that the leader has not confirmed that it sends the open alerts. The
-	// wrapping error gives the reason.
-	ErrSendUnconfirmed = newStatusError(http.StatusServiceUnavailable, "the leader has not confirmed the request",
-		"check the status page; repeat the request only if the alerts do not arrive, because each request sends all of them")
 )
 
 // sendOpen sends a destination its open alerts again, or with Ended the alerts that have ended
@@ -55,7 +51,7 @@ func (s *server) sendOpen(r *http.Request, _ string, order v1.OpenOrder) (writeR
 // sendAction sends an alert regardless of the Filter.
 var sendAction = operatorAction{
 	title: "Send an alert now", targetFields: []string{"id", "destination"}, button: "Send it now",
-	timeout: remoteTimeout,
+	writeRoute: writeRoute{timeout: remoteTimeout},
 	plan: func(s *server, _ v1.Status, f formValues) ([]string, error) {
 		order, err := s.sendOrder(f)
 		if err != nil {
@@ -96,9 +92,14 @@ func (s *server) sendOrder(f formValues) (v1.SendOrder, error) {
 
 // canonicalAlertID validates a typed alert id and returns its canonical form.
 func canonicalAlertID(typed string) (string, error) {
+	id, err := parseAlertID(typed)
+	return id.String(), err
+}
+
+func parseAlertID(typed string) (alert.ID, error) {
 	id, err := alert.ParseID(typed)
 	if err != nil {
-		return "", fmt.Errorf("%w: the id of an alert is a GUID: %w", errBadRequest, err)
+		return id, fmt.Errorf("%w: the id of an alert is a GUID: %w", errBadRequest, err)
 	}
-	return id.String(), nil
+	return id, nil
 }

@@ -1,11 +1,9 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -29,8 +27,7 @@ type Settings interface {
 	Preview(ctx context.Context, c SettingsChange) (v1.SettingsPreview, error)
 	// Versions lists the stored versions, newest first, without their texts.
 	Versions() []v1.SettingsVersion
-	// Values lists the values that the text of a version sets, and the defaults that remain in
-	// force.
+	// Values lists the values that the text of a version sets.
 	Values(text string) []page.Setting
 	// PublicKeys collects the public keys of the members that need secrets. It blocks until they
 	// have responded or ctx is done.
@@ -135,7 +132,7 @@ func readSettingsChange(r *http.Request) (c SettingsChange, err error) {
 	c.Force = isForced(r)
 	c.SecretsVersion, err = versionParam(r, "from")
 	if err == nil {
-		c.Text, err = readSettingsText(r)
+		c.Text, err = readBody(r)
 	}
 	return c, err
 }
@@ -169,7 +166,7 @@ var ErrTestNotRun = newStatusError(http.StatusServiceUnavailable, "the leader co
 
 // testConfig needs write access, because it sends secrets to the addresses in the body.
 func (s *server) testConfig(r *http.Request, _ string) (writeResult, error) {
-	text, err := readSettingsText(r)
+	text, err := readBody(r)
 	if err != nil {
 		return writeResult{}, err
 	}
@@ -192,14 +189,6 @@ func (s *server) testConfig(r *http.Request, _ string) (writeResult, error) {
 		auditText: auditText,
 		warnings:  preview.Warnings,
 	}, err
-}
-
-func readSettingsText(r *http.Request) ([]byte, error) {
-	text, err := io.ReadAll(r.Body)
-	if err != nil {
-		return nil, cmp.Or(asTooLarge(err), fmt.Errorf("%w: its body is incomplete: %w", errBadRequest, err))
-	}
-	return text, nil
 }
 
 func etag(version uint64) string { return `"` + strconv.FormatUint(version, 10) + `"` }

@@ -16,7 +16,7 @@ var ErrSimulationNotRun = newStatusError(http.StatusServiceUnavailable,
 // simulate makes a dry run of the settings in the body. It changes nothing, but needs write access
 // because it puts load on SCOM and evaluates the client's expressions.
 func (s *server) simulate(r *http.Request, _ string) (writeResult, error) {
-	text, err := readSettingsText(r)
+	text, err := readBody(r)
 	if err != nil {
 		return writeResult{}, err
 	}

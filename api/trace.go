@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -33,6 +34,8 @@ var (
 // maxQueryLength limits the search text, in characters.
 const maxQueryLength = 200
 
+const tracePath = "/api/v1/trace"
+
 // trace serves, as JSON, the outcomes of the alerts that match a search.
 func (s *server) trace(w http.ResponseWriter, r *http.Request) {
 	q, err := parseTraceQuery(r.URL.Query())
@@ -40,7 +43,7 @@ func (s *server) trace(w http.ResponseWriter, r *http.Request) {
 		writeError(w, err)
 		return
 	}
-	result, err := s.deps.Records.Trace(r.Context(), q)
+	result, err := s.search(r.Context(), q)
 	if err != nil {
 		writeError(w, err)
 		return
@@ -48,12 +51,34 @@ func (s *server) trace(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, result)
 }
 
+// search searches this node's record. A witness has none, and uses the leader's.
+func (s *server) search(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
+	result, err := s.deps.Records.Trace(ctx, q)
+	if !errors.Is(err, ErrNoRecord) || s.deps.Status().Role != "Witness" {
+		return result, err
+	}
+	encoded, err := marshalJSON(q)
+	if err != nil {
+		return result, err
+	}
+	return readFromLeader[v1.Trace](ctx, s, tracePath+"?query="+url.QueryEscape(string(encoded)), writeTimeout)
+}
+
+// searchRecord runs on the leader.
+func (s *server) searchRecord(r *http.Request, _ string) (writeResult, error) {
+	var q v1.TraceQuery
+	if err := json.Unmarshal([]byte(r.URL.Query().Get("query")), &q); err != nil {
+		return writeResult{}, fmt.Errorf("%w: %w", ErrInvalidQuery, err)
+	}
+	result, err := s.deps.Records.Trace(r.Context(), q)
+	return writeResult{body: result}, err
+}
+
 // parseTraceQuery reads a search from a URL's query. A time may be absolute, or a duration before
 // now.
 func parseTraceQuery(form url.Values) (v1.TraceQuery, error) {
 	query := v1.TraceQuery{Text: strings.TrimSpace(form.Get("q")), What: form.Get("what"), Zone: form.Get("zone")}
 	query.Destination = human.Clip(form.Get("destination"), maxQueryLength)
-	query.Severity = form.Get("severity")
 	query.AllDestinations = form.Get("allDestinations") == "true"
 	query.Open = form.Get("open") == "true"
 	if n := utf8.RuneCountInString(query.Text); n > maxQueryLength {
@@ -63,9 +88,9 @@ func parseTraceQuery(form url.Values) (v1.TraceQuery, error) {
 		return query, fmt.Errorf("%w: what must be one of %s, not %q",
 			ErrInvalidQuery, strings.Join(v1.Traces, ", "), human.Clip(query.What, 40))
 	}
-	if query.Severity != "" && !slices.Contains(v1.Severities, query.Severity) {
-		return query, fmt.Errorf("%w: severity must be one of %s, not %q",
-			ErrInvalidQuery, strings.Join(v1.Severities, ", "), human.Clip(query.Severity, 40))
+	var err error
+	if query.Severity, err = parseSeverity(form.Get("severity")); err != nil {
+		return query, err
 	}
 
 	for name, to := range map[string]*time.Time{"from": &query.From, "to": &query.To} {
@@ -78,7 +103,6 @@ func parseTraceQuery(form url.Values) (v1.TraceQuery, error) {
 		}
 	}
 	if text := form.Get("offset"); text != "" {
-		var err error
 		query.Offset, err = parseZoneOffset(text)
 		if err != nil {
 			return query, err
@@ -87,18 +111,12 @@ func parseTraceQuery(form url.Values) (v1.TraceQuery, error) {
 	return query, nil
 }
 
-// alertsPage shows the result of a search, or else the latest alerts.
-func (s *server) alertsPage(w http.ResponseWriter, r *http.Request) {
-	frame := s.lenientFrame(r)
+// searchPage shows the result of a search of the record.
+func (s *server) searchPage(w http.ResponseWriter, r *http.Request) {
 	form := r.URL.Query()
 	query, err := parseTraceQuery(form)
-	if err == nil && query.Text == "" && !query.HasLimits() {
-		text, err := s.latestAlerts(r.Context(), frame)
-		writePage(w, http.StatusOK, text, err)
-		return
-	}
-
-	view := page.Alerts{Frame: frame, Query: url.Values{}, Typed: human.Clip(form.Get("q"), maxQueryLength)}
+	view := page.Search{Frame: s.lenientFrame(r), Typed: human.Clip(form.Get("q"), maxQueryLength)}
+	view.Query = url.Values{}
 	for _, name := range []string{"q", "what", "destination", "severity", "open", "from", "to", "zone", "offset"} {
 		if text := form.Get(name); text != "" {
 			view.Query.Set(name, human.Truncate(text, 4*maxQueryLength))
@@ -106,7 +124,7 @@ func (s *server) alertsPage(w http.ResponseWriter, r *http.Request) {
 	}
 	if err == nil {
 		query.AllDestinations = true
-		view.Trace, err = s.deps.Records.Trace(r.Context(), inPageZone(query, view))
+		view.Trace, err = s.search(r.Context(), inPageZone(query, view.Frame))
 	}
 
 	code := http.StatusOK
@@ -114,27 +132,15 @@ func (s *server) alertsPage(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		code, view.Outcome = errorOutcome(err)
 	}
-	text, err := s.pages.Alerts(view)
+	text, err := s.pages.Search(view)
 	writePage(w, code, text, err)
-}
-
-// latestAlerts renders the Alerts page without a search, or an update of that page.
-func (s *server) latestAlerts(ctx context.Context, f page.Frame) (string, error) {
-	view := page.Alerts{Frame: f}
-	var err error
-	view.Trace, err = s.deps.Records.Latest(ctx, inPageZone(v1.TraceQuery{}, view))
-	if err != nil {
-		_, view.Outcome = errorOutcome(err)
-		view.NoRecord = errors.Is(err, ErrNoRecord)
-	}
-	return s.pages.Alerts(view)
 }
 
 // inPageZone sets the query's time zone to that of the page. The node's own zone is left unnamed,
 // which selects time.Local with its daylight saving rules; its abbreviation would give only a fixed
 // offset. A witness names its zone anyway, because it keeps no record of alerts and another node
 // runs the search.
-func inPageZone(q v1.TraceQuery, view page.Alerts) v1.TraceQuery {
+func inPageZone(q v1.TraceQuery, view page.Frame) v1.TraceQuery {
 	q.Zone, q.Offset = view.ZoneName()
 	if view.Zone == time.Local && view.Role != "Witness" {
 		q.Zone = ""

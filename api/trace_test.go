@@ -30,18 +30,12 @@ func (*node) Trace(_ context.Context, q v1.TraceQuery) (v1.Trace, error) {
 	}, nil
 }
 
-// Latest has one alert, which is named after the time zone that was asked for.
-func (*node) Latest(_ context.Context, q v1.TraceQuery) (v1.Trace, error) {
-	line := v1.TracedAlert{Alert: "5d0c6c2e", Pipeline: "alerts/default", Fate: v1.TracedDelivered, Word: "Delivered", Name: "latest in " + q.Zone}
-	return v1.Trace{Alerts: []v1.TracedAlert{line}}, nil
-}
-
-func TestOnlyTheLatestAlertsAreLive(t *testing.T) {
+func TestTheOpenAlertsAreLiveAndASearchIsNot(t *testing.T) {
 	h := (&node{status: healthy()}).handler("")
 	for address, want := range map[string]string{
-		"/alerts": `data-page="alerts"`, "/alerts?q=+": "latest in ", "/?as=update&page=alerts&zone=EST&offset=-300": "latest in EST",
+		"/alerts?open=true": `data-page="alerts"`, "/alerts?q=+&text=sql": "open sql", "/?as=update&page=alerts&filters=text%3Dsql": "open sql",
 		"/alerts?what=held": `data-page="state"`, "/alerts?q=x&offset=330": "&#43;0530 330",
-		"/alerts?q=a%26b&from=1h": `href="/alerts?from=1h&amp;q=a%26b&amp;what=held"`,
+		"/alerts?text=a%26b": `href="?refresh=off&amp;text=a%26b"`, "/alerts?page=0": "page must be",
 	} {
 		if page := ask(h, "GET", address).Body.String(); !strings.Contains(page, want) {
 			t.Errorf("%s lacks %s:\n%s", address, want, page)

@@ -16,23 +16,27 @@ import (
 // Errors of Actions.Try.
 var (
 	// ErrRetryTooSoon means that another manual retry was made a moment ago.
-	ErrRetryTooSoon = newStatusError(http.StatusTooManyRequests, "the last manual retry was less than 5 seconds ago",
-		"see its result on the status page, or retry in 5 seconds")
+	ErrRetryTooSoon error = &statusError{
+		code:       http.StatusTooManyRequests,
+		text:       "the last manual retry was less than 5 seconds ago",
+		hint:       "see its result on the status page, or retry in 5 seconds",
+		retryAfter: shortRetryAfter,
+	}
 	// ErrLogonRejected means that a server rejects the account's log-on, which is retried only after
 	// the operator confirms that the account is unlocked. The wrapping error gives the number of
 	// the attempt.
 	ErrLogonRejected = newStatusError(http.StatusConflict, "confirm that the account was unlocked",
 		"unlock the account or correct its password in the directory, then repeat the command with --unlocked; "+
 			"a password changed in the settings is used at once")
-	// ErrRetryNotRun means that the retry was not made, or that its result is unknown. The wrapping
-	// error gives the reason.
+	// ErrRetryNotRun means that the retry was not made. The wrapping error gives the reason.
 	ErrRetryNotRun = newStatusError(http.StatusServiceUnavailable, "the retry was not made",
 		"servers that are down are also retried automatically: the status page shows when, and whether there is a leader")
 )
 
 var tryAction = operatorAction{
 	title: "Retry a server that is down", targetFields: []string{"what", "destination"}, button: "Retry now",
-	timeout: remoteTimeout, plan: planTry, choices: unlockedCheckbox,
+	writeRoute: writeRoute{timeout: remoteTimeout, isRepeatable: true}, leaderPath: "/act/try",
+	plan: planTry, choices: unlockedCheckbox,
 	do: func(s *server, r *http.Request, by string, f formValues) (writeResult, error) {
 		return s.try(r, by, f.tryOrder())
 	},
@@ -109,7 +113,7 @@ func PausedLogonText(paused v1.NextTry) string {
 
 // unlockedCheckbox returns the checkbox that must be ticked before a rejected log-on is retried. If
 // f is nil it always returns the checkbox, so that the field is allowed in the form.
-func unlockedCheckbox(status v1.Status, f formValues) []page.Choice {
+func unlockedCheckbox(status page.Frame, f formValues) []page.Choice {
 	_, isRequired := f.tryOrder().PausedLogon(status.NextTries)
 	box := page.Choice{
 		Name:     "unlocked",

@@ -9,6 +9,7 @@ import (
 	"time"
 	_ "time/tzdata" // Windows and empty container images have no database of zones
 
+	"scomconnector/api/page"
 	"scomconnector/poller/kit/human"
 )
 
@@ -33,16 +34,30 @@ func (s *server) zoneOf(r *http.Request) (*time.Location, error) {
 	if err != nil {
 		return s.defaultZone, nil //nolint:nilerr // there is no cookie
 	}
-	offset, name, _ := strings.Cut(cookie.Value, ":")
+	return s.parseZone(cookie.Value), nil
+}
+
+// parseZone reads a zone in the form of zoneCookie. It returns the node's zone for any other text.
+func (s *server) parseZone(text string) *time.Location {
+	offset, name, _ := strings.Cut(text, ":")
 	if zoneNamePattern.MatchString(name) {
 		if zone, err := time.LoadLocation(name); err == nil {
-			return zone, nil
+			return zone
 		}
 	}
 	if minutes, err := parseZoneOffset(offset); err == nil { // the zone may be newer than this program's database
-		return time.FixedZone("", minutes*60), nil
+		return time.FixedZone("", minutes*60)
 	}
-	return s.defaultZone, nil
+	return s.defaultZone
+}
+
+// zoneField is the inverse of parseZone, for the zone of a page.
+func zoneField(view page.Frame) string {
+	name, offset := view.ZoneName()
+	if !strings.Contains(name, "/") { // an abbreviation such as EST can also name another zone
+		name = ""
+	}
+	return strconv.Itoa(offset) + ":" + name
 }
 
 // parseZoneOffset parses an offset in minutes east of UTC.

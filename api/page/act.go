@@ -6,7 +6,7 @@ type Outcome struct {
 	Away       bool      // the action was attempted, but the server or destination did not accept it
 	Warning    string    // set if the action succeeded with a risk, such as that delivery may stop
 	Text, Next string    // what happened, and what to do next
-	Mute       *MuteForm // the mute that was just added, if its form could not show the matching alerts; otherwise nil
+	Mute       *MuteForm // the mute that was just added or previewed; otherwise nil
 }
 
 // prefixTitle puts the outcome before a page title. A nil outcome leaves the title unchanged.
@@ -32,6 +32,7 @@ type Choice struct {
 	MaxLength   int      // limit of a text field, in characters; 0 for other kinds of field
 	Required    bool     // the checkbox must be ticked, or the text field filled in
 	Multiline   bool     // a text field for a list; it has no MaxLength, at which a browser would cut a pasted list
+	IsTime      bool     // a field for a date and a time
 	Verbatim    bool     // turns off a phone's autocorrection and capitalisation
 }
 
@@ -42,16 +43,15 @@ type Radio struct {
 
 // Access holds the conditions for submitting a form.
 type Access struct {
-	Barred         string // why the form would be rejected from the user's address; empty if it would not
-	AsksToken      bool   // the form needs the operator token
-	TokenFile      string // the file that holds the token; may be empty
-	TakesMuteToken bool   // the mute token is accepted instead
+	Barred    string // why the form would be rejected from the user's address; empty if it would not
+	AsksToken bool   // the form needs the operator token
+	TokenFile string // the file that holds the token; may be empty
+	LogonURL  string // set if the user must log on first
 }
 
 // tokenField is the input for the operator token: its HTML id, and the file that holds the token.
 type tokenField struct {
-	ID, File       string
-	TakesMuteToken bool
+	ID, File string
 }
 
 // Field returns the token input with the given HTML id, or nil if no token is needed.
@@ -59,23 +59,24 @@ func (a Access) Field(id string) *tokenField {
 	if !a.AsksToken {
 		return nil
 	}
-	return &tokenField{ID: id, File: a.TokenFile, TakesMuteToken: a.TakesMuteToken}
+	return &tokenField{ID: id, File: a.TokenFile}
 }
 
 // Form is the content of the page that confirms one operator action.
 type Form struct {
 	Frame
-	Title   string
-	Outcome *Outcome          // the result of the submitted form, or why the action is impossible; may be nil
-	Outlook []string          // sentences on the action's effects
-	Mute    *MuteForm         // nil for actions that do not concern a mute
-	Hidden  map[string]string // hidden fields, by name
-	Ask     *Choice           // an input that is needed before the action can be previewed
-	Choices []Choice
-	Button  string // label of the submit button; if empty, the form is not shown
-	Access  Access
-	Code    string // one-time code against cross-site requests, which the form sends back
-	Path    string // URL path to which the form is submitted
+	Title      string
+	Outcome    *Outcome          // the result of the submitted form, or why the action is impossible; may be nil
+	Outlook    []string          // sentences on the action's effects
+	Mute       *MuteForm         // the preview of the entered values; may be nil
+	HasPreview bool              // the form has a button for that
+	Hidden     map[string]string // hidden fields, by name
+	Ask        *Choice           // an input that is needed before the action can be previewed
+	Choices    []Choice
+	Button     string // label of the submit button; if empty, the form is not shown
+	Access     Access
+	Code       string // one-time code against cross-site requests, which the form sends back
+	Path       string // URL path to which the form is submitted
 }
 
 // Form renders the page of one operator action.

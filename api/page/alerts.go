@@ -1,190 +1,198 @@
 package page
 
 import (
-	"html/template"
-	"maps"
-	"net/url"
-	"regexp"
+	"cmp"
 	"slices"
-	"strconv"
 	"strings"
+	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
-// Alerts is the content of the Alerts page: the latest alerts, or the result of a search.
-type Alerts struct {
+// OpenAlerts is the content of the Alerts page.
+type OpenAlerts struct {
 	Frame
-	Query    url.Values // parameters of the search; nil for the latest alerts
-	Typed    string     // the text in the search box
-	Outcome  *Outcome   // set if the search failed
-	NoRecord bool       // this node keeps no record of alerts, although other nodes may
-	Trace    v1.Trace
+	Filter  v1.AlertQuery
+	List    v1.AlertList
+	Outcome *Outcome // set if the filter is not valid
 }
 
-// Alerts renders the Alerts page. A search result is not refreshed, so that it does not move while
-// the user reads it.
-func (p *Pages) Alerts(a Alerts) (string, error) {
-	return p.render(a.Frame, layout{
-		Page:  "alerts",
-		Title: human.Join(": ", a.Typed, "Alerts"),
-		Typed: a.Typed,
-		Live:  a.Query == nil,
-	}, a)
+// OpenAlerts renders the list of open alerts.
+func (p *Pages) OpenAlerts(a OpenAlerts) (string, error) {
+	return p.render(a.Frame, layout{Page: "alerts", Title: "Alerts", Live: true}, a)
 }
 
-// filterLink is a link to the same search with one limit changed.
-type filterLink struct {
-	link
-	Current bool
+// alertRow is a row of the list, with its texts for display.
+type alertRow struct {
+	v1.AlertRow
+	Key    string // stays the same while a group changes
+	URL    string
+	Now    time.Time
+	Status string // SCOM's state and owner, or their counts in a group
+	Marks  []teamMark
 }
 
-// Filters returns the links that filter the alerts by outcome.
-func (a Alerts) Filters() []filterLink {
-	return []filterLink{
-		a.filterBy("what", "", "All"),
-		a.filterBy("what", v1.TracedNoPager, "No pager"),
-		a.filterBy("what", v1.TracedDelivered, "Delivered"),
-		a.filterBy("what", v1.TracedLate, "Delivered late"),
-		a.filterBy("what", v1.TracedWaiting, "Waiting"),
-		a.filterBy("what", v1.TracedParked, "Parked"),
-		a.filterBy("what", v1.TracedMuted, "Muted"),
-		a.filterBy("what", v1.TracedSummarised, "In a summary"),
-		a.filterBy("what", v1.TracedHeld, "Filtered out"),
-		a.filterBy("what", v1.TracedQuiet, "Nothing new"),
-	}
-}
+// teamMark says what one or more destinations have of a row's alerts.
+type teamMark struct{ Fate, Word string }
 
-// StateFilters returns the links that switch between all alerts and open alerts.
-func (a Alerts) StateFilters() []filterLink {
-	return []filterLink{a.filterBy("open", "", "Any"), a.filterBy("open", "true", "Open")}
-}
+// maxNamedTeams limits the destinations that a mark names.
+const maxNamedTeams = 4
 
-// SeverityFilters returns the links that filter the alerts by severity.
-func (a Alerts) SeverityFilters() []filterLink {
-	links := []filterLink{a.filterBy("severity", "", "Any")}
-	for _, severity := range v1.Severities {
-		links = append(links, a.filterBy("severity", severity, severity))
-	}
-	return links
-}
-
-// DestinationFilters returns the links that filter the alerts by destination, or nil if there is no
-// choice.
-func (a Alerts) DestinationFilters() []filterLink {
-	if len(a.Destinations) < 2 {
-		return nil
-	}
-	links := []filterLink{a.filterBy("destination", "", "Any")}
-	for _, d := range a.Destinations {
-		links = append(links, a.filterBy("destination", d.Name, a.DestinationLabel(d.Name)))
-	}
-	return links
-}
-
-// filterBy returns a link to the current search with one parameter changed. An empty value removes
-// the parameter.
-func (a Alerts) filterBy(name, value, text string) filterLink {
-	form := url.Values{}
-	maps.Copy(form, a.Query)
-	form.Set(name, value)
-	if value == "" {
-		form.Del(name)
-	}
-	return filterLink{
-		link:    link{URL: human.Join("?", "/alerts", form.Encode()), Text: text},
-		Current: value == a.Query.Get(name),
-	}
-}
-
-// OtherNodeLinks returns links to this page on the other nodes that can keep a record of alerts.
-func (a Alerts) OtherNodeLinks() []link {
-	var links []link
-	for _, m := range a.Members {
-		if m.Node != a.Node && m.URL != "" && m.Role != "Witness" {
-			links = append(links, link{
-				URL:  human.Join("?", strings.TrimSuffix(m.URL, "/")+"/alerts", a.Query.Encode()),
-				Text: m.Label(),
-			})
+// alertRows prepares rows for display. A group links to its alerts within the filter.
+func (f Frame) alertRows(rows []v1.AlertRow, filter v1.AlertQuery) []alertRow {
+	return lists.Map(rows, func(r v1.AlertRow) alertRow {
+		row := alertRow{AlertRow: r, Key: r.Alert, URL: "/alerts/" + r.Alert, Now: f.Time, Status: alertStatus(r), Marks: f.teamMarks(r)}
+		if r.Count > 1 {
+			ofGroup := filter
+			ofGroup.Name = r.Name
+			ofGroup.Page = 0
+			if r.Standing == v1.StandingOther {
+				ofGroup.State = cmp.Or(filter.State, string(r.Standing))
+			}
+			row.URL = alertsURL(ofGroup)
+			row.Key = row.URL
 		}
+		return row
+	})
+}
+
+func alertsURL(q v1.AlertQuery) string { return human.Join("?", "/alerts", q.Values().Encode()) }
+
+func alertStatus(r v1.AlertRow) string {
+	if r.Count > 1 {
+		return groupStatus(r)
 	}
-	return links
-}
-
-// JSON returns the API URL of the same search.
-func (a Alerts) JSON() string {
-	form := maps.Clone(a.Query)
-	name, offset := a.ZoneName()
-	form.Set("zone", name)
-	form.Set("offset", strconv.Itoa(offset))
-	return "/api/v1/trace?" + form.Encode()
-}
-
-// ZoneName returns the page's time zone, for the Zone and Offset of a v1.TraceQuery.
-func (a Alerts) ZoneName() (name string, offset int) {
-	c := a.clock()
-	name = a.Zone.String()
-	if !strings.Contains(name, "/") {
-		name = c.now.Format("MST")
+	parts := []string{v1.StateName(r.State)}
+	if r.Owner != "" {
+		parts = append(parts, "owner "+r.Owner)
 	}
-	return name, c.offset()
+	if r.InMaintenance {
+		parts = append(parts, "in maintenance mode")
+	}
+	if r.Muted > 0 {
+		parts = append(parts, "muted")
+	}
+	return strings.Join(parts, " · ")
 }
 
-// shellSafeWords matches words that need no quoting in any shell, and that do not look like flags.
-var shellSafeWords = regexp.MustCompile(`^[\p{L}\p{N}._:][\p{L}\p{N}._:-]*( +[\p{L}\p{N}._:][\p{L}\p{N}._:-]*)*$`)
+func groupStatus(r v1.AlertRow) string {
+	return human.Join(" · ", countIfAny(r.Acknowledged, "acknowledged"), countIfAny(r.Muted, "muted"))
+}
 
-// Command returns the command line for the same search. It returns "" if the search needs flags, or
-// if a shell could misinterpret the search text.
-func (a Alerts) Command() string {
-	hasLimit := slices.ContainsFunc([]string{"what", "destination", "severity", "open", "from", "to"}, a.Query.Has)
-	if hasLimit || !shellSafeWords.MatchString(a.Typed) {
+func countIfAny(n int, label string) string {
+	if n == 0 {
 		return ""
 	}
-	return "scomconnector trace " + a.Typed
+	return human.Number(n) + " " + label
 }
 
-// link is a hyperlink with its label.
-type link struct{ URL, Text string }
-
-// sendLink returns a link to the form that sends the alert. It returns nil if the alert cannot be
-// sent by hand, for example because it is already waiting or its destination is unknown.
-func sendLink(a v1.TracedAlert) *link {
-	stream, destination, hasDestination := strings.Cut(a.Pipeline, "/")
-	if !hasDestination || a.Alert == "" || a.Removed || stream == "events" || isSummary(a.Alert) {
-		return nil
+// teamMarks returns a mark for each outcome that occurs in the row, problems first. A destination has a
+// count if the outcome applies to only some of the row's alerts.
+func (f Frame) teamMarks(r v1.AlertRow) (marks []teamMark) {
+	if r.Standing == v1.StandingUntold {
+		marks = append(marks, teamMark{Fate: v1.TracedParked, Word: "Nobody was paged"})
 	}
-
-	send := &link{URL: "/act/send?" + url.Values{"id": {a.Alert}, "destination": {destination}}.Encode()}
-	lacksOpenAlert := a.Delivery != v1.DeliveryConfirmed && a.Latest.State != alert.StateClosed
-	nothingSent := a.Fate == v1.TracedNone || a.Fate == v1.TracedQuiet
-	switch {
-	case a.Fate == v1.TracedHeld, a.Fate == v1.TracedSummarised, lacksOpenAlert && nothingSent:
-		send.Text = "Send now…"
-	case a.Fate == v1.TracedMuted && a.Latest.State < alert.StateResolved:
-		send.Text = "Send now…"
-	case a.Fate == v1.TracedDelivered, a.Fate == v1.TracedLate, a.Fate == v1.TracedQuiet:
-		send.Text = "Send again…"
-	default:
-		return nil
+	add := func(fate, word string, count func(v1.AlertTeam) int) {
+		var names []string
+		for _, team := range r.Destinations {
+			if n := count(team); n == r.Count {
+				names = append(names, f.DestinationLabel(team.Destination))
+			} else if n > 0 {
+				names = append(names, f.DestinationLabel(team.Destination)+" ("+human.Number(n)+")")
+			}
+		}
+		if len(names) > maxNamedTeams+1 {
+			names = append(names[:maxNamedTeams], human.Number(len(names)-maxNamedTeams)+" more")
+		}
+		if len(names) > 0 {
+			marks = append(marks, teamMark{Fate: fate, Word: word + " " + strings.Join(names, ", ")})
+		}
 	}
-	return send
+	add(v1.TracedParked, "Rejected by", func(t v1.AlertTeam) int { return t.Parked })
+	add(v1.TracedWaiting, "Waiting for", func(t v1.AlertTeam) int { return t.Waiting })
+	add(v1.TracedDelivered, "Told", func(t v1.AlertTeam) int { return t.Told })
+	return marks
 }
 
-// outcomeIcon returns the shape that is shown next to an outcome, for users who cannot distinguish
-// the colours.
-func outcomeIcon(outcome string) template.HTML {
-	shape := `M1 6H15V10H1z` // a dash
-	switch outcome {
-	case v1.TracedHeld, v1.TracedMuted, v1.TracedSummarised:
-		shape = `M2 2H6V14H2zM10 2H14V14H10z`
-	case v1.TracedLate, v1.TracedWaiting:
-		shape = `M8 1 15 14H1z`
-	case v1.TracedParked:
-		shape = `M2 2H14V14H2z`
-	case v1.TracedDelivered:
-		shape = `M8 1A7 7 0 1 1 7.99 1z`
+// Urgent returns the rows of this page that are not folded.
+func (a OpenAlerts) Urgent() []alertRow { return a.alertRows(urgentRows(a.List), a.Filter) }
+
+// Others returns the rows of this page whose alerts page nobody.
+func (a OpenAlerts) Others() []alertRow {
+	return a.alertRows(a.List.Rows[len(urgentRows(a.List)):], a.Filter)
+}
+
+func urgentRows(list v1.AlertList) []v1.AlertRow {
+	return lists.Filter(list.Rows, func(r v1.AlertRow) bool { return r.Standing != v1.StandingOther })
+}
+
+// IsFiltered reports whether the user has asked for more than the first page of everything.
+func (a OpenAlerts) IsFiltered() bool { return len(a.Filter.Values()) > 0 }
+
+// PageURL returns the address of the page that is offset pages away, or "" if there is none.
+func (a OpenAlerts) PageURL(offset int) string {
+	q := a.Filter
+	q.Page = a.List.Page + offset
+	if q.Page < 1 || q.Page > a.List.Pages {
+		return ""
 	}
-	return template.HTML(`<svg viewBox="0 0 16 16" aria-hidden="true"><path d="` + shape + `"/></svg>`)
+	return alertsURL(q)
+}
+
+// JSON returns the API's address of the same list.
+func (a OpenAlerts) JSON() string {
+	return human.Join("?", "/api/v1/alerts", a.Filter.Values().Encode())
+}
+
+// filterField is a drop-down list of the filter form. Its first option selects all.
+type filterField struct {
+	Name, Label, Selected string
+	Options               []Radio
+}
+
+// Fields returns the drop-down lists of the filter form.
+func (a OpenAlerts) Fields() []filterField {
+	teams := lists.Map(a.Destinations, func(d v1.Destination) Radio { return Radio{Value: d.Name, Label: d.Label()} })
+	severities := lists.Map(v1.Severities, func(s string) Radio { return Radio{Value: s, Label: v1.SeverityWord(s)} })
+	return []filterField{
+		{Name: "destination", Label: "Any team", Selected: a.Filter.Destination, Options: teams},
+		{Name: "severity", Label: "Any severity", Selected: a.Filter.Severity, Options: severities},
+		{Name: "state", Label: "Any state", Selected: a.Filter.State, Options: []Radio{
+			{Value: string(v1.StandingUntold), Label: "Nobody was paged"},
+			{Value: string(v1.StandingWaiting), Label: "Waiting"},
+			{Value: string(v1.StandingPaged), Label: "Paged"},
+			{Value: string(v1.StandingOther), Label: "Needs no page"},
+			{Value: v1.StateAcknowledged, Label: "Acknowledged"},
+			{Value: v1.StateMuted, Label: "Muted"},
+		}},
+	}
+}
+
+// HasPager reports whether any destination pages people.
+func (f Frame) HasPager() bool {
+	return slices.ContainsFunc(f.Destinations, func(d v1.Destination) bool { return d.Pager })
+}
+
+// CountsText lists the standings that occur, such as "2 waiting · 14 paged".
+func (f Frame) CountsText(c v1.AlertCounts) string {
+	paged := "sent"
+	if f.HasPager() {
+		paged = "paged"
+	}
+	return human.Join(" · ", countIfAny(c.Untold, "that nobody was paged for"), countIfAny(c.Waiting, "waiting"),
+		countIfAny(c.Paged, paged))
+}
+
+// OthersText describes the alerts that page nobody.
+func (f Frame) OthersText(c v1.AlertCounts) string {
+	text := human.Count(c.Other, "alert that was not sent", "alerts that were not sent")
+	if f.HasPager() {
+		text = human.Count(c.Other, "alert that pages nobody", "alerts that page nobody")
+	}
+	if c.OtherCritical > 0 {
+		text += ", " + human.Number(c.OtherCritical) + " Critical"
+	}
+	return text
 }

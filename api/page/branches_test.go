@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"html/template"
+	"net/url"
 	"testing"
 	"time"
 
@@ -64,17 +65,26 @@ func renderGeneratedPages(p *Pages, g *templatetest.Generator) error {
 	maintenance := templatetest.Generate[Maintenance](g)
 	maintenance.Frame = f
 	maintenance.Action = templatetest.Pick(g, "", "enter", "leave")
-	selection := templatetest.Pick(g, nil, []Setting{{Key: "Filter"}}, []Setting{{Key: "Filter", Text: "Severity = 2"}})
+	search := templatetest.Generate[Search](g)
+	search.Frame = f
+	search.Trace = generateTrace(g)
+	open := templatetest.Generate[OpenAlerts](g)
+	open.Frame = f
+	open.List = generateList(g)
+	open.Filter = templatetest.Pick(g, open.Filter, v1.AlertQuery{}, v1.AlertQuery{Severity: "Error"})
+	selection := templatetest.Pick(g, nil, []Setting{{Key: "Filter"}}, []Setting{{Key: "Filter", Text: "Severity = 2"}, {Key: "Groups", Text: "SQL"}})
 
 	return errors.Join(
-		errorOf(p.Overview(f, history)),
-		errorOf(p.Alerts(generateAlerts(g, f))),
+		errorOf(p.Overview(f, history, generateList(g))),
+		errorOf(p.Search(search)),
+		errorOf(p.OpenAlerts(open)),
+		errorOf(p.Alert(generateAlert(g, f))),
+		errorOf(p.Logon(templatetest.Generate[Logon](g))),
 		errorOf(p.Mutes(f)),
 		errorOf(p.History(f, history)),
 		errorOf(p.HistoryFragment(f, history)),
-		errorOf(p.Destinations(f, history.Hour, selection)),
-		errorOf(p.SCOM(f)),
-		errorOf(p.Cluster(f)),
+		errorOf(p.Destinations(f, selection)),
+		errorOf(p.System(f)),
 		errorOf(p.Settings(settings)),
 		errorOf(p.Maintenance(maintenance)),
 		errorOf(p.Form(form)),
@@ -84,6 +94,7 @@ func renderGeneratedPages(p *Pages, g *templatetest.Generator) error {
 func generateFrame(g *templatetest.Generator) Frame {
 	f := templatetest.Generate[Frame](g)
 	f.Zone = time.UTC
+	f.Query = templatetest.Pick(g, url.Values{}, url.Values{"refresh": {"off"}})
 	f.Time = g.Now
 	f.Role = templatetest.Pick(g, "Primary", "Witness")
 	f.Verdict.Level = templatetest.Pick(g, v1.OK, v1.Degraded, v1.Stopped)
@@ -100,7 +111,7 @@ func generateFrame(g *templatetest.Generator) Frame {
 		f.Mutes = append(f.Mutes, v1.Mute{Active: true})
 	}
 	f.Destinations, f.Pipelines, f.LAMs, f.SyncBacks = nil, nil, nil, nil
-	for i := range templatetest.Pick(g, 0, 1, 2, 3*maxOpenCounts) {
+	for i := range templatetest.Pick(g, 0, 1, 2, 2*maxCardRows) {
 		name := "default" // the only destination that is labelled with its product
 		if i > 0 {
 			name = fmt.Sprint("d", i)
@@ -140,20 +151,40 @@ func addDestination(g *templatetest.Generator, s *v1.Status, name string) {
 	}
 }
 
-func generateAlerts(g *templatetest.Generator, f Frame) Alerts {
-	a := templatetest.Generate[Alerts](g)
-	a.Frame = f
-	for i := range a.Trace.Alerts {
-		line := &a.Trace.Alerts[i]
+func generateTrace(g *templatetest.Generator) v1.Trace {
+	trace := templatetest.Generate[v1.Trace](g)
+	for i := range trace.Alerts {
+		line := &trace.Alerts[i]
 		line.Pipeline = templatetest.Pick(g, "", "alerts/default", "alerts/d1", "events/default")
 		line.Fate = templatetest.Pick(g, v1.TracedDelivered, v1.TracedHeld, v1.TracedParked)
-		line.Alert = templatetest.Pick(g, line.Alert, line.Alert, alert.SummaryNumber(7).ID().String())
 		line.Latest.State = templatetest.Pick(g, alert.StateNew, alert.StateClosed)
 	}
+	return trace
+}
 
-	// Too many destinations share one column.
-	for i := range templatetest.Pick(g, 0, 0, maxColumns+1) {
-		a.Trace.Alerts = append(a.Trace.Alerts, v1.TracedAlert{Pipeline: fmt.Sprint("alerts/d", i)})
+func generateList(g *templatetest.Generator) v1.AlertList {
+	list := templatetest.Generate[v1.AlertList](g)
+	list.Page = 1 + g.IntN(3)
+	list.Pages = 1 + g.IntN(3)
+	urgent := g.IntN(3)
+	for i := range list.Rows {
+		list.Rows[i].Standing = templatetest.Pick(g, v1.StandingUntold, v1.StandingPaged)
+		if i >= urgent {
+			list.Rows[i].Standing = v1.StandingOther
+		}
+	}
+	return list
+}
+
+func generateAlert(g *templatetest.Generator, f Frame) Alert {
+	a := templatetest.Generate[Alert](g)
+	a.Frame = f
+	a.Trace = generateTrace(g)
+	a.Members = generateList(g)
+	a.Outbox.Entries = append(a.Outbox.Entries, v1.OutboxEntry{Alert: a.ID})
+	a.Outbox.Settled = append(a.Outbox.Settled, v1.SettledEntry{Alert: a.ID, Status: templatetest.Pick(g, "done", "refused")})
+	if a.Detail != nil {
+		a.Detail.State = templatetest.Pick(g, alert.StateNew, alert.StateAcknowledged, alert.StateClosed)
 	}
 	return a
 }

@@ -7,11 +7,6 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// Cluster renders the Cluster page.
-func (p *Pages) Cluster(f Frame) (string, error) {
-	return p.render(f, layout{Page: "cluster", Title: "Cluster", Live: true}, clusterView{f})
-}
-
 // clusterView is the data for cluster.html.
 type clusterView struct{ Frame }
 

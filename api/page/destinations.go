@@ -1,7 +1,6 @@
 package page
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -10,8 +9,8 @@ import (
 )
 
 // Destinations renders the Destinations page. values are the settings in use.
-func (p *Pages) Destinations(f Frame, hour v1.HistoryHour, values []Setting) (string, error) {
-	view := destinationsView{Frame: f, Hour: hour, Values: withNamedEntries(values)}
+func (p *Pages) Destinations(f Frame, values []Setting) (string, error) {
+	view := destinationsView{Frame: f, Values: withNamedEntries(values)}
 	for _, r := range destinationRows(&f.Status) {
 		d, _ := lists.Find(f.Destinations, func(d v1.Destination) bool { return destinationURL(d) == r.URL })
 		servers, pipelines := f.PartsOf(d.Name)
@@ -31,35 +30,17 @@ func (p *Pages) Destinations(f Frame, hour v1.HistoryHour, values []Setting) (st
 // destinationsView is the data for destinations.html.
 type destinationsView struct {
 	Frame
-	Hour   v1.HistoryHour
 	Values []Setting         // the settings in use; see withNamedEntries
 	All    []destinationView // in the order of the Overview
 }
 
-// destinationView is the section of one destination.
+// destinationView is the row of one destination.
 type destinationView struct {
 	Name, Product, Detail string
 	State                 state
 	Servers               []v1.LAM
 	Pipelines             []v1.Pipeline
 	SyncBack              *v1.SyncBack
-}
-
-// Selection returns the settings that select what a pipeline sends. A destination's own value
-// overrides the shared value, and empty values are left out.
-func (v destinationsView) Selection(p v1.Pipeline) (selection []Setting) {
-	keys := []string{"Filter", "GlobalFilter", "Groups", "Computers", "Unless"}
-	if p.OfEvents() {
-		keys = []string{"EventFilter", "Groups", "Computers"}
-	}
-	for _, key := range keys {
-		own, _ := lists.Find(v.Values, func(s Setting) bool { return s.Key == key && s.Entry == "Destinations["+p.Destination()+"]" })
-		shared, _ := lists.Find(v.Values, func(s Setting) bool { return s.Key == key && s.Entry == "" })
-		if s := cmp.Or(own, shared); s.Text != "" && s.Text != "[]" {
-			selection = append(selection, s)
-		}
-	}
-	return selection
 }
 
 // SyncBackState returns the state of SyncBack. d.SyncBack must not be nil.
@@ -108,11 +89,6 @@ func (v destinationsView) LeaderURL() string {
 		return ""
 	}
 	return strings.TrimSuffix(v.Member(v.Leader).URL, "/")
-}
-
-// FilteringPipelines returns the pipelines whose Filter has evaluated at least one alert.
-func (v destinationsView) FilteringPipelines() []v1.Pipeline {
-	return lists.Filter(v.Pipelines, func(p v1.Pipeline) bool { return p.Filter.Held+p.Filter.Passed > 0 })
 }
 
 // DestinationOf returns the display name of a pipeline's destination, with a suffix if the pipeline

@@ -50,9 +50,11 @@ func templateFuncs(c *clock) template.FuncMap {
 		"levelSign": levelIcon,
 		"icon":      func(l v1.Level) template.URL { return cmp.Or(favicons[l], favicons[v1.Stopped]) },
 
-		"deref":    func(n *int) int { return *n },
-		"fateSign": outcomeIcon,
-		"sending":  sendLink,
+		"deref":     func(n *int) int { return *n },
+		"fateSign":  outcomeIcon,
+		"sending":   sendLink,
+		"severity":  v1.SeverityWord,
+		"stateName": func(state int) string { return v1.StateName(uint8(state)) }, //nolint:gosec // SCOM's states fit
 
 		"scomLine": featuresText,
 		"asked":    RequestedChange,
@@ -121,6 +123,8 @@ func RequestedChange(e v1.OutboxEntry) string {
 	switch e.State {
 	case int(alert.StateClosed):
 		text = "close"
+	case int(alert.StateAcknowledged):
+		text = "acknowledge"
 	case -1:
 		text = "change"
 	}

@@ -24,10 +24,7 @@ type historyView struct {
 
 	Outages, Degraded faultTable
 
-	Hour        v1.HistoryHour
-	MedianDelay string
-	Outcomes    []hourOutcome
-	Week        []historyDay // empty while the charts cover the whole history
+	Week []historyDay // empty while the charts cover the whole history
 }
 
 type historyTotal struct{ Name, Count string }
@@ -47,13 +44,6 @@ type faultTableRow struct {
 	Level                               v1.Level
 	Causes                              []string
 	Ongoing                             bool
-}
-
-// hourOutcome is a row of the last hour's table.
-type hourOutcome struct {
-	Fate, Word, URL string
-	Count           int
-	Parts           []string // breakdown of Count by destination or reason
 }
 
 // historyDay is one row of the chart "Uptime by day".
@@ -80,16 +70,13 @@ func newHistoryView(f Frame, h v1.History) historyView {
 
 	a := t.availability(t.from, t.to)
 	view := historyView{
-		Time:        f.Time,
-		Length:      t.lengthText(),
-		Headline:    t.headline(a),
-		Details:     a.details(),
-		Totals:      t.totals(),
-		Charts:      t.drawCharts(),
-		Hour:        h.Hour,
-		MedianDelay: medianDelayText(h.Hour),
-		Outcomes:    lastHourOutcomes(h.Hour),
-		Week:        t.week(),
+		Time:     f.Time,
+		Length:   t.lengthText(),
+		Headline: t.headline(a),
+		Details:  a.details(),
+		Totals:   t.totals(),
+		Charts:   t.drawCharts(),
+		Week:     t.week(),
 	}
 	if changes := t.settingsChanges(); len(changes) > 0 {
 		view.Settings = fmt.Sprintf("Dashed line: settings changed, last to version %d", changes[len(changes)-1].Settings)
@@ -210,50 +197,6 @@ func historyLevelText(l v1.Level) string {
 // alertsBetweenURL returns the URL that lists the alerts of a period.
 func alertsBetweenURL(from, to time.Time) string {
 	return "/alerts?" + url.Values{"from": {timestamp(from)}, "to": {timestamp(to)}}.Encode()
-}
-
-// lastHourAlertsURL returns the URL that lists the last hour's alerts with the given outcome, or ""
-// if count is 0.
-func lastHourAlertsURL(outcome string, count int) string {
-	if count == 0 {
-		return ""
-	}
-	return "/alerts?what=" + outcome + "&from=1h"
-}
-
-func lastHourOutcomes(h v1.HistoryHour) []hourOutcome {
-	formatCounts := func(counts []v1.HistoryCount, areFilterParts bool) (parts []string) {
-		for _, c := range counts {
-			label := c.What
-			if areFilterParts && label != "others" && label != "the settings" {
-				label = "did not match `" + strings.ReplaceAll(label, "`", "'") + "`"
-			}
-			parts = append(parts, label+": "+human.Number(c.Count))
-		}
-		return parts
-	}
-	row := func(outcome, word string, count int, parts []string) hourOutcome {
-		return hourOutcome{Fate: outcome, Word: word, URL: lastHourAlertsURL(outcome, count), Count: count, Parts: parts}
-	}
-
-	deliveredParts := formatCounts(h.To, false)
-	if h.Late > 0 {
-		deliveredParts = append(deliveredParts, human.Number(h.Late)+" of these were over 1 min late")
-	}
-	rows := []hourOutcome{
-		row(v1.TracedDelivered, "Delivered", h.Delivered, deliveredParts),
-		row(v1.TracedHeld, "Filtered out", h.HeldBack, formatCounts(h.By, true)),
-		row(v1.TracedQuiet, "Nothing new", h.NothingNew, formatCounts(h.Quiet, false)),
-		row(v1.TracedParked, "Parked", h.Parked, nil),
-	}
-	if h.Muted > 0 {
-		rows = append(rows, row(v1.TracedMuted, "Muted", h.Muted, []string{"held back by a mute, or ended during one"}))
-	}
-	if h.Waiting > 0 {
-		rows = append(rows,
-			row(v1.TracedWaiting, "Waiting", h.Waiting, []string{"on hold, retrying, or beyond the limit of open alerts"}))
-	}
-	return rows
 }
 
 // week returns a row for each of the last seven days, or nil if the charts already cover the whole

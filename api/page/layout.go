@@ -3,7 +3,10 @@ package page
 import (
 	"cmp"
 	"html/template"
+	"maps"
+	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	v1 "scomconnector/api/v1"
@@ -14,13 +17,40 @@ import (
 type Frame struct {
 	v1.Status
 	Zone   *time.Location // zone of all displayed and typed times; never nil
-	Paused bool           // the user has turned off automatic updates
+	Query  url.Values     // of the page's address
 	Update bool           // render only the live part, to refresh a page that is already open
+
+	Viewer   string // who is logged on in this browser; empty if nobody is, and in an update
+	IsPerson bool   // the viewer has a token of their own
+}
+
+// Paused reports whether the user has turned off automatic updates.
+func (f Frame) Paused() bool { return f.Query.Get("refresh") == "off" }
+
+// PauseURL returns the address that turns the updates off, or on again. It keeps the page's filters.
+func (f Frame) PauseURL() string {
+	query := url.Values{"refresh": {"off"}}
+	maps.Copy(query, f.Query)
+	if f.Paused() {
+		query.Del("refresh")
+	}
+	return "?" + query.Encode()
+}
+
+// ZoneName returns the page's time zone, for the Zone and Offset of a v1.TraceQuery.
+func (f Frame) ZoneName() (name string, offset int) {
+	c := f.clock()
+	name = f.Zone.String()
+	if !strings.Contains(name, "/") {
+		name = c.now.Format("MST")
+	}
+	return name, c.offset()
 }
 
 // layout holds a page's options for the surrounding layout.html.
 type layout struct {
-	Page  string // name of the page's template, and of its entry in the navigation
+	Page  string // name of the page's template
+	Tab   string // its entry in the navigation, if that is not Page
 	Title string // empty for the Overview
 	Live  bool   // the content refreshes itself; otherwise at most the line with the overall state does
 	Form  bool   // the page may have an input for the operator token, and therefore has no script
@@ -54,12 +84,12 @@ func (layoutView) Tabs() []tab {
 		{"mutes", "/mutes", "Mutes"},
 		{"history", "/history", "History"},
 		{"destinations", "/destinations", "Destinations"},
-		{"scom", "/scom", "SCOM"},
-		{"cluster", "/cluster", "Cluster"},
-		{"settings", "/settings", "Settings"},
-		{"help", "/help", "Help"},
+		{"system", "/system", "System"},
 	}
 }
+
+// CurrentTab returns the Page of the entry that is marked.
+func (f layoutView) CurrentTab() string { return cmp.Or(f.Tab, f.Page) }
 
 // Group returns the management group if the console in use reports it, and otherwise the
 // connector's name.

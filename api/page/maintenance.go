@@ -38,7 +38,7 @@ func (p *Pages) Maintenance(m Maintenance) (string, error) {
 	previews := maintenancePreviews(m.Status)
 	view.Selected, view.Notice = selectPreview(previews, m.Leader, m.Node, m.Action)
 	view.Others = slices.DeleteFunc(previews, func(p maintenancePreview) bool { return p.Node == view.Selected.Node })
-	return p.render(m.Frame, layout{Page: "maintenance", Title: m.Outcome.prefixTitle("Maintenance"), Form: true}, view)
+	return p.render(m.Frame, layout{Page: "maintenance", Tab: "system", Title: m.Outcome.prefixTitle("Maintenance"), Form: true}, view)
 }
 
 // selectPreview returns the action that the form offers: the node and action from the URL, with

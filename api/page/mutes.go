@@ -90,57 +90,13 @@ func (o overviewView) MuteCard() muteCard {
 	return c
 }
 
-// muteURL returns the URL of the form that mutes alerts like r. It returns "" if the alert is not
-// open, has neither a name nor a host, or this node cannot mute. The URL has the name from the
-// search result, because the name in the title may be clipped.
-func (a Alerts) muteURL(r *alertRow) string {
-	first := &r.Lines[0].Traced
-	if r.State != "Open" || first.Name+first.Host == "" || !a.CanMute() || r.IsSummary() {
-		return ""
-	}
-	form := url.Values{"host": {first.Host}, "alert": {human.Truncate(first.Name, maxLinkedText)}}
-	if first.Object != "" {
-		form.Set("object", human.Truncate(first.Object, maxLinkedText))
-	}
-	if slices.ContainsFunc(r.Lines, outcomeLine.wasDelivered) {
-		form.Set("sent", "true")
-	}
-	return "/act/mute?" + form.Encode()
-}
-
-// maxLinkedText limits a name or an object in muteURL, in bytes, so that the URL fits into a
-// request header. It exceeds the mute form's own limits, so the form never offers to mute a text
-// that was truncated here.
-const maxLinkedText = 1024
-
-// wasDelivered reports whether the destination has the alert. It also checks Fate, because only a
-// search sets Delivery to confirmed, and the list of the latest alerts does not.
-func (l outcomeLine) wasDelivered() bool {
-	return l.Traced.Delivery == v1.DeliveryConfirmed || l.Fate == v1.TracedDelivered || l.Fate == v1.TracedLate
-}
-
-// MuteForm is the mute-specific content of the forms that add and end a mute. Its texts may come
-// from untrusted sources, and are shown verbatim.
+// MuteForm shows what a new mute selects. Its texts may come from untrusted sources, and are shown verbatim.
 type MuteForm struct {
-	What    string      // an existing mute's selection, in words
-	Comment string      // the existing mute's comment
-	Scopes  []MuteScope // the choices for a new mute
-	Sent    bool        // the alert from which the form was opened has already been sent
-	Notes   []string    // explain why a choice is not offered
-
-	// The preview is for the selected scope.
+	What           string          // the selection, in words
+	Notes          []string        // on how a pasted list was read
 	Preview        *v1.MutePreview // nil if SCOM was not read
-	PreviewFailure string          // why a requested preview is missing
-	CanPreview     bool            // the user may request a preview for another scope
+	PreviewFailure string          // why it was not
 }
 
 // Unlisted returns the number of matching alerts that the preview does not list.
 func (f MuteForm) Unlisted() int { return f.Preview.Open + f.Preview.Closed - len(f.Preview.Alerts) }
-
-// MuteScope is a radio button that chooses how widely a new mute selects, such as "Everything on
-// this host". Name is its value in the form, and What is its selection in words.
-type MuteScope struct {
-	Name, Label, What string
-	Reach             string // describes which other alerts the scope covers
-	Current           bool   // the button is selected
-}

@@ -17,15 +17,16 @@ type overviewView struct {
 	Frame
 	Consoles, Nodes, Destinations card
 	Chart                         chart
+	Alerts                        v1.AlertList
 }
 
 // Overview renders the first page, which shows the state of everything on one screen.
-func (p *Pages) Overview(f Frame, h v1.History) (string, error) {
+func (p *Pages) Overview(f Frame, h v1.History, alerts v1.AlertList) (string, error) {
 	s := &f.Status
 	return p.render(f, layout{Page: "overview", Live: true}, overviewView{
-		Frame: f, Chart: p.newChart(f, h),
-		Consoles:     newCard(scomRows(s), "/scom"),
-		Nodes:        newCard(nodeRows(s), "/cluster"),
+		Frame: f, Chart: p.newChart(f, h), Alerts: alerts,
+		Consoles:     newCard(scomRows(s), "/system"),
+		Nodes:        newCard(nodeRows(s), "/system#members"),
 		Destinations: newCard(destinationRows(s), "/destinations"),
 	})
 }
@@ -123,39 +124,13 @@ func (o overviewView) Busiest() *deliveryCount {
 	return &busiest
 }
 
-// maxOpenCounts is how many counts of open alerts fit on one line of a laptop screen. The others
-// are collapsed.
-const maxOpenCounts = 8
+// maxOverviewAlerts limits the rows of alerts, so that the Overview fits on one screen.
+const maxOverviewAlerts = 4
 
-// openAlerts holds the counts of open alerts by destination, pagers first. More is shown collapsed.
-type openAlerts struct{ First, More []openCount }
-
-// openCount is the number of open alerts at one destination.
-type openCount struct {
-	Label, URL string
-	Count      int
-}
-
-// OpenAlerts returns the counts of open alerts. It leaves out destinations whose count is unknown,
-// or that receive only events.
-func (o overviewView) OpenAlerts() openAlerts {
-	var pagers, others []openCount
-	for _, d := range o.Status.Destinations {
-		i := slices.IndexFunc(o.Pipelines, func(p v1.Pipeline) bool { return p.Open != nil && p.Destination() == d.Name })
-		if i < 0 {
-			continue
-		}
-		count := openCount{Label: d.Label(), URL: destinationURL(d), Count: *o.Pipelines[i].Open}
-		if d.Pager {
-			pagers = append(pagers, count)
-		} else {
-			others = append(others, count)
-		}
-	}
-
-	all := slices.Concat(pagers, others)
-	n := min(len(all), maxOpenCounts)
-	return openAlerts{First: all[:n], More: all[n:]}
+// FirstAlerts returns the most urgent rows of the Alerts page.
+func (o overviewView) FirstAlerts() []alertRow {
+	rows := urgentRows(o.Alerts)
+	return o.alertRows(rows[:min(len(rows), maxOverviewAlerts)], v1.AlertQuery{})
 }
 
 // ParkedNow returns the number of parked alerts and close requests.

@@ -14,24 +14,10 @@ type chart struct {
 	Uptime  string
 	Peak    string
 	Drawing template.HTML // empty if there is no history yet
-
-	// Figures for the last hour. They are "–" if unknown, as on a witness, which keeps no record
-	// of alerts.
-	MedianDelay string // from the change in SCOM to its delivery
-	Filtered    string // changes, counted once for each destination
-	FilteredURL string // lists the filtered changes; empty if there are none
 }
 
 func (*Pages) newChart(f Frame, h v1.History) chart {
-	result := chart{Title: "Alerts delivered", MedianDelay: medianDelayText(h.Hour), Filtered: "–"}
-	if h.Hour.Known {
-		result.Filtered = human.Number(h.Hour.HeldBack)
-		result.FilteredURL = lastHourAlertsURL(v1.TracedHeld, h.Hour.HeldBack)
-		if h.Hour.More {
-			result.Filtered += "+"
-		}
-	}
-
+	result := chart{Title: "Alerts delivered"}
 	history := newTimeline(f, h)
 	if history == nil {
 		return result
@@ -57,16 +43,4 @@ func (*Pages) newChart(f Frame, h v1.History) chart {
 	b.WriteString(`</svg>`)
 	result.Drawing = template.HTML(b.String())
 	return result
-}
-
-// medianDelayText formats the median delay without fractions. Delays are measured by SCOM's clock,
-// which a node can read only to the second.
-func medianDelayText(h v1.HistoryHour) string {
-	switch {
-	case h.MedianDelaySeconds == nil:
-		return "–"
-	case *h.MedianDelaySeconds < 1:
-		return "< 1 s"
-	}
-	return delayText(*h.MedianDelaySeconds)
 }

@@ -15,8 +15,9 @@
   let polling = false;
   let source = null;
 
-  // Request updates for this page, in the time zone that its URL names, if any.
+  // Request updates for this page, with the filters and the time zone that its URL names, if any.
   const query = new URLSearchParams({page: document.body.dataset.page});
+  if (query.get("page") === "alerts" && location.search) query.set("filters", location.search.slice(1));
   for (const [name, value] of new URLSearchParams(location.search)) {
     if (name === "zone" || name === "offset") query.set(name, value);
   }
@@ -104,7 +105,12 @@
     if (polling) return;
     polling = true;
     try {
-      const response = await fetch("/?as=update&" + query, {cache: "no-store", signal: AbortSignal.timeout(patience)});
+      const response = await fetch("/?as=update&" + query,
+        {cache: "no-store", headers: {Accept: "text/html"}, signal: AbortSignal.timeout(patience)});
+      if (response.status === 401 || response.status === 403) { // the logon has ended
+        location.assign("/logon?" + new URLSearchParams({next: location.pathname + location.search}));
+        return;
+      }
       if (!response.ok) throw new Error(response.statusText);
       show(await response.text(), "Refreshed every few seconds.");
     } catch {
@@ -138,5 +144,7 @@
     listen();
     if (!document.hidden && performance.now() - heard > patience) poll();
   });
+  // A drop-down list of the filter form applies at once.
+  live.addEventListener("change", e => { if (e.target.matches(".filters select")) e.target.form.submit(); });
   listen();
 })();

@@ -7,9 +7,15 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// SCOM renders the page of the SCOM servers and the close requests.
-func (p *Pages) SCOM(f Frame) (string, error) {
-	return p.render(f, layout{Page: "scom", Title: "SCOM", Live: true}, scomView{f})
+// System renders the page of the SCOM servers, the close requests and the cluster.
+func (p *Pages) System(f Frame) (string, error) {
+	return p.render(f, layout{Page: "system", Title: "System", Live: true}, systemView{SCOM: scomView{f}, Cluster: clusterView{f}})
+}
+
+// systemView is the data for the template "system".
+type systemView struct {
+	SCOM    scomView
+	Cluster clusterView
 }
 
 // scomView is the data for scom.html.

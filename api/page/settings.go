@@ -17,7 +17,6 @@ type Settings struct {
 	Frame
 	Outcome  *Outcome    // set if the requested version cannot be shown
 	Shown    v1.Settings // the displayed version
-	Values   []Setting   // the values of the displayed version
 	Versions []v1.SettingsVersion
 	// Kept holds the values of each version that the cluster still stores, by version number.
 	Kept map[uint64][]Setting
@@ -25,45 +24,15 @@ type Settings struct {
 
 // Setting is one key with its value.
 type Setting struct {
-	Entry   string // the server or destination that has the key; empty at the top level
-	Key     string
-	Text    string
-	Default bool // the file does not set the key
+	Entry string // the server or destination that has the key; empty at the top level
+	Key   string
+	Text  string
 }
 
 // Settings renders the page of the settings in use, or of an earlier version.
 func (p *Pages) Settings(s Settings) (string, error) {
 	s.Shown.Text = shortenSecrets(s.Shown.Text)
-	return p.render(s.Frame, layout{Page: "settings", Title: "Settings"}, s)
-}
-
-// settingsGroup holds the values of one server or destination, or of the top level.
-type settingsGroup struct {
-	Entry  string
-	Values []Setting
-}
-
-// Groups returns the values that the file sets: first the top level, then each server or
-// destination.
-func (s Settings) Groups() []settingsGroup {
-	groups := []settingsGroup{{}}
-	for _, v := range s.Values {
-		if v.Default {
-			continue
-		}
-		i := slices.IndexFunc(groups, func(g settingsGroup) bool { return g.Entry == v.Entry })
-		if i < 0 {
-			i = len(groups)
-			groups = append(groups, settingsGroup{Entry: v.Entry})
-		}
-		groups[i].Values = append(groups[i].Values, v)
-	}
-	return slices.DeleteFunc(groups, func(g settingsGroup) bool { return len(g.Values) == 0 })
-}
-
-// Defaults returns the values that the file does not set.
-func (s Settings) Defaults() []Setting {
-	return slices.DeleteFunc(slices.Clone(s.Values), func(v Setting) bool { return !v.Default })
+	return p.render(s.Frame, layout{Page: "settings", Tab: "system", Title: "Settings"}, s)
 }
 
 // sealedSecret matches an encrypted ("sealed:") secret, and captures its last characters. All
@@ -75,9 +44,6 @@ var sealedSecret = regexp.MustCompile(`sealed:[\w+/=-]{40,}([\w+/=-]{8})`)
 func shortenSecrets(text string) string {
 	return strings.ReplaceAll(sealedSecret.ReplaceAllString(text, "sealed:…$1"), "plain:(hidden)", "(hidden)")
 }
-
-// Short returns the value with its secrets abbreviated.
-func (v Setting) Short() string { return shortenSecrets(v.Text) }
 
 var clientPort = regexp.MustCompile(`(, from \S+):\d+$`)
 

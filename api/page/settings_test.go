@@ -14,7 +14,7 @@ func TestSettingsSayWhoChangedWhatWithoutCiphertext(t *testing.T) {
 		{Key: "Filter", Text: "true"}, {Entry: "Destinations[0]", Key: "Name", Text: "pager"}, {Entry: "Destinations[0]", Key: "ApiKey", Text: secret},
 	}
 	got, err := new(Pages).Settings(Settings{
-		Frame: Frame{Zone: time.UTC}, Shown: v1.Settings{Version: 2, Text: secret}, Values: values,
+		Frame: Frame{Zone: time.UTC}, Shown: v1.Settings{Version: 2, Text: secret},
 		Versions: []v1.SettingsVersion{{Version: 3}, {Version: 2, Author: "ann (operator token), from [::1]:57968"}},
 		Kept:     map[uint64][]Setting{1: {{Key: "Filter"}}, 2: values, 3: values},
 	})

@@ -84,7 +84,7 @@ func consoleState(s *v1.Status, c v1.Console) state {
 func scomRows(s *v1.Status) []statusRow {
 	var rows []statusRow
 	for _, c := range s.SCOM {
-		row := statusRow{Name: c.Name, URL: "/scom", state: consoleState(s, c)}
+		row := statusRow{Name: c.Name, URL: "/system", state: consoleState(s, c)}
 		switch {
 		case row.state == stateDown:
 			row.Detail = cmp.Or(c.Brief, c.LastError)

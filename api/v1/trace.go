@@ -134,6 +134,7 @@ type TracedAlert struct {
 	// otherwise DeliveryNone or DeliveryUnconfirmed. Delivered is the newest accepted version.
 	Delivery  string        `json:"delivery"`
 	Delivered TracedVersion `json:"delivered,omitzero"`
+	ToldAt    time.Time     `json:"toldAt,omitzero"` // when the destination first accepted the alert
 	// Latest is the newest known version of the alert. LatestDelivery is like Delivery, but for
 	// that version alone.
 	Latest         TracedVersion `json:"latest,omitzero"`

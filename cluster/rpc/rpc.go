@@ -3,10 +3,12 @@
 //
 // A feature declares its call next to its code, and registers the handler in its constructor:
 //
-//	const tryCall rpc.Call[jobRequest, tryResponse] = "try"
+//	const publicKeyCall rpc.Call[rpc.None, publicKeyResponse] = "public key"
 //
-//	tryCall.Serve(peers, a.serveTry)
-//	resp, err := tryCall.RequestFromLeader(ctx, peers, req)
+//	publicKeyCall.Serve(peers, c.servePublicKey)
+//	resp, err := publicKeyCall.Request(ctx, peers, member, rpc.None{})
+//
+// An operator's request for the leader needs no call: package api forwards the request itself.
 //
 // A cluster may run two releases, so the names of calls and the JSON of requests and responses
 // must not change. A request is one JSON object, with the call's name in the field "ask" beside

@@ -1,7 +1,11 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -90,6 +94,10 @@ func collectBackup(node *settings.Node) (file *joinfile.File, missing []string, 
 		return nil, nil, err
 	}
 	if file, missing, err = joinfile.Collect(source); err != nil {
+		return nil, nil, err
+	}
+	file.People, err = os.ReadFile(filepath.Join(node.DataDir, settings.PeopleCopyName))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, err
 	}
 	file.Kind = joinfile.KindBackup

@@ -45,7 +45,7 @@ func newRootCommand(t terminal) *cobra.Command {
 		newCertCommand(), newSecretCommand(), newServiceCommand(), newMigrateCommand())
 	addGroup(root, "Operate",
 		newStatusCommand(), newMuteCommand(), newConfigCommand(), newDestinationCommand(), newSimulateCommand(),
-		newMembersCommand(), newMaintenanceCommand(), newTransferCommand(), newTakeoverCommand(),
+		newPeopleCommand(), newMembersCommand(), newMaintenanceCommand(), newTransferCommand(), newTakeoverCommand(),
 		newUpgradeCommand(), newLogsCommand(), newLogLevelCommand())
 	addGroup(root, "Fix deliveries",
 		newTraceCommand(), newSendCommand(), newTryCommand(), newParkedCommand(), newOutboxCommand(),

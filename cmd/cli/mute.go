@@ -253,7 +253,7 @@ func printMutePreview(w io.Writer, preview v1.MutePreview, now time.Time) {
 		if a.Open {
 			state = "open"
 		}
-		printRow(table, state, a.Severity, human.Ago(now, a.Modified), a.Title())
+		printRow(table, state, v1.SeverityWord(a.Severity), human.Ago(now, a.Modified), a.Title())
 	}
 	_ = table.Flush() // write errors are ignored, as for the other lines
 	if more := preview.Open + preview.Closed - len(preview.Alerts); more > 0 {

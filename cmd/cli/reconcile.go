@@ -30,7 +30,7 @@ func newReconcileConfirmCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "confirm",
 		Short:   "close the missing alerts, and accept the skipped ones",
-		Long:    `Closes the missing alerts at the destinations, and accepts the skipped ones; run it on the leader.`,
+		Long:    `Closes the missing alerts at the destinations, and accepts the skipped ones.`,
 		Example: `  scomconnector reconcile confirm`,
 	}
 	return changeCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, _ string) error {

@@ -225,8 +225,7 @@ func (s *simulation) print(t terminal, result v1.Simulation) {
 	printMoves(t.out, result.Moves)
 	printSimulatedAlerts(t, result.Destinations, "ALERT")
 	if slices.ContainsFunc(result.Destinations, func(d v1.SimulatedDestination) bool { return d.More > 0 }) {
-		fmt.Fprintf(t.out, "The list has up to %s lines on the leader, and %s on other nodes.\n",
-			human.Number(preview.MaxListedLocal), human.Number(preview.MaxListedRemote))
+		fmt.Fprintf(t.out, "The list has up to %s lines.\n", human.Number(preview.MaxListedAlerts))
 	}
 	if result.Events != nil {
 		printSimulatedAlerts(t, result.Events.Destinations, "EVENT")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -14,19 +15,20 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lists"
 )
 
 func newStatusCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "show the state of delivery, SCOM, the destinations and the nodes",
-		Long: `Prints the status of a running node. The first line is OK, DEGRADED or STOPPED (not delivering) with a
-headline; the cause and the action follow. The tables show the destinations, the SCOM servers, the nodes and the
-pipelines. Times are in UTC.
+		Long: `Prints the status of a running node: the destinations, whatever is wrong, and last the verdict with its cause and
+action. The first line begins with OK, DEGRADED or STOPPED (not delivering). Times are in UTC.
 
 Exit code: 0 also if something is wrong; 1 if the node is unreachable.`,
 		Example: `  scomconnector status --url https://scomc1:8085 --ca cluster-ca.crt --token-file read-token`,
 	}
+	all := cmd.Flags().Bool("all", false, "also print the servers and nodes that work, and every mute and warning")
 	return readCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, _ string) error {
 		s, err := n.Status(ctx)
 		if err != nil {
@@ -35,43 +37,93 @@ Exit code: 0 also if something is wrong; 1 if the node is unreachable.`,
 		if n.json {
 			return printJSON(t, s)
 		}
-		return printStatus(t, &s)
+		return printStatus(t, &s, *all)
 	})
 }
 
-func printStatus(t terminal, s *v1.Status) error {
-	printVerdict(t, s)
-	printNextRetries(t, s)
-	printActiveMutes(t, s)
-	printNodeSummary(t, s)
+// maxBriefLines limits each list in the status without --all, so that it fits a terminal of 30 rows.
+const maxBriefLines = 2
 
+func printStatus(t terminal, s *v1.Status, all bool) error {
+	fmt.Fprintf(t.out, "%s\n\n", verdictLine(s))
+	maxLines := maxBriefLines
+	printTables := printBriefTables
+	if all {
+		maxLines = math.MaxInt
+		printTables = printAllTables
+	}
+	if err := printTables(t, s); err != nil {
+		return err
+	}
+
+	printActiveMutes(t, s, maxLines)
+	if len(s.Maintenance) > 0 {
+		fmt.Fprintf(t.out, "in maintenance: %s\n", v1.OneLine(strings.Join(s.Maintenance, ", ")))
+	}
+	printWaitingAndParked(t, s, all)
+	printTakeoverPreview(t, s)
+	printFirst(t, lists.Map(s.Warnings, func(w string) string { return "warning: " + w }), maxLines)
+	printNextRetries(t, s, maxLines)
+
+	fmt.Fprintln(t.out)
+	printVerdict(t, s)
+	return nil
+}
+
+// printFirst prints up to limit lines, and counts the others.
+func printFirst(t terminal, lines []string, limit int) {
+	for _, line := range lines[:min(len(lines), limit)] {
+		fmt.Fprintln(t.out, v1.OneLine(line))
+	}
+	if len(lines) > limit {
+		fmt.Fprintf(t.out, "and %d more: scomconnector status --all\n", len(lines)-limit)
+	}
+}
+
+// printBriefTables prints a row for each destination, and one line each for SCOM and the nodes.
+func printBriefTables(t terminal, s *v1.Status) error {
+	const maxDetail = 70
+	destinations := lists.Map(s.Destinations, func(d v1.Destination) v1.Destination {
+		d.Detail = human.Clip(d.Detail, maxDetail)
+		return d
+	})
+	if err := destinationTable(t, destinations).Flush(); err != nil {
+		return err
+	}
+	consoles := lists.Map(s.SCOM, func(c v1.Console) string { return c.Name + " (" + page.SCOMState(s, c) + ")" })
+	fmt.Fprintf(t.out, "\nSCOM: %s\n", v1.OneLine(orNone(strings.Join(consoles, ", "))))
+	if !page.IsSingleNode(*s) {
+		nodes := lists.Map(s.Members, func(m v1.Member) string { return m.Node + " (" + page.NodeState(s, m) + ")" })
+		fmt.Fprintf(t.out, "nodes: %s\n", v1.OneLine(strings.Join(nodes, ", ")))
+	}
+	return nil
+}
+
+func printAllTables(t terminal, s *v1.Status) error {
+	printNodeSummary(t, s)
 	w := destinationTable(t, s.Destinations)
 	printServers(w, s)
 	if !page.IsSingleNode(*s) {
 		fmt.Fprintln(w)
 		printMembers(w, s)
 	}
-	fmt.Fprintln(w, "\nPIPELINE\tCURSOR\tLAG\tSENT\tPHASE\tLAST ERROR")
-	for _, p := range s.Pipelines {
-		printRow(w, p.Name, formatTime(p.Cursor), formatLag(p), fmt.Sprint(p.Sent), p.Phase+" "+p.Progress, p.LastError)
-	}
 	if err := w.Flush(); err != nil {
 		return err
 	}
-
-	printFilterCounts(t, s)
 	printEtcd(t, s.Etcd)
-	if len(s.Maintenance) > 0 {
-		fmt.Fprintf(t.out, "\nin maintenance: %s\n", v1.OneLine(strings.Join(s.Maintenance, ", ")))
+	fmt.Fprintln(t.out)
+	for _, n := range s.Notes {
+		fmt.Fprintf(t.out, "note: %s, %s: %s\n", formatTime(n.At), v1.OneLine(n.Node), v1.OneLine(n.Text))
 	}
-	printWaitingAndParked(t, s)
-	printTakeoverPreview(t, s)
-	printNotesAndWarnings(t, s)
+	for _, a := range s.Archives {
+		fmt.Fprintf(t.out, "archived state: %s, %s, epoch %d\n", formatTime(a.At), v1.OneLine(a.Name), a.Epoch)
+	}
 	return nil
 }
 
 // printNextRetries prints when each failed server is retried, and the command that retries it at once.
-func printNextRetries(t terminal, s *v1.Status) {
+func printNextRetries(t terminal, s *v1.Status, limit int) {
+	var lines []string
 	for _, next := range s.NextTries {
 		target := next.What
 		onlyLAM := len(s.Destinations) <= 1 && page.HasLAM(*s)
@@ -83,8 +135,9 @@ func printNextRetries(t terminal, s *v1.Status) {
 		if next.IsLogonPaused() {
 			retryHint = "Once the account is unlocked: scomconnector try " + target + " --unlocked"
 		}
-		fmt.Fprintf(t.out, "%s %s\n", v1.OneLine(page.NextTryText(next, s.Time)), v1.OneLine(retryHint))
+		lines = append(lines, page.NextTryText(next, s.Time)+" "+retryHint)
 	}
+	printFirst(t, lines, limit)
 }
 
 // printNodeSummary prints the node's name and role, and the totals of delivered and parked entries.
@@ -101,29 +154,14 @@ func printNodeSummary(t terminal, s *v1.Status) {
 	if page.HasLAM(*s) {
 		total = "total alerts processed"
 	}
-	fmt.Fprintf(t.out, "\nnode %s (%s), %s, settings version %d\n%s: %d%s, parked: %d\n\n",
+	fmt.Fprintf(t.out, "node %s (%s), %s, settings version %d\n%s: %d%s, parked: %d\n\n",
 		v1.OneLine(s.Node), v1.OneLine(s.Role), node, s.Config.Version, total, s.Totals.Processed, events,
 		s.Parked.Count+s.Refused.Count)
 }
 
-func printNotesAndWarnings(t terminal, s *v1.Status) {
-	if len(s.Notes)+len(s.Archives)+len(s.Warnings) > 0 {
-		fmt.Fprintln(t.out)
-	}
-	for _, n := range s.Notes {
-		fmt.Fprintf(t.out, "note: %s, %s: %s\n", formatTime(n.At), v1.OneLine(n.Node), v1.OneLine(n.Text))
-	}
-	for _, a := range s.Archives {
-		fmt.Fprintf(t.out, "archived state: %s, %s, epoch %d\n", formatTime(a.At), v1.OneLine(a.Name), a.Epoch)
-	}
-	for _, warning := range s.Warnings {
-		fmt.Fprintf(t.out, "warning: %s\n", v1.OneLine(warning))
-	}
-}
-
-// printVerdict prints the headline, the cause and the action on separate lines. Scripts may rely on
-// the first line beginning with OK, DEGRADED or STOPPED.
-func printVerdict(t terminal, s *v1.Status) {
+// verdictLine returns the level and the headline. Scripts may rely on the status beginning with OK,
+// DEGRADED or STOPPED.
+func verdictLine(s *v1.Status) string {
 	verdict := s.Verdict
 	headline := verdict.Headline
 	if verdict.Level != v1.OK && !verdict.Since.IsZero() {
@@ -134,7 +172,13 @@ func printVerdict(t terminal, s *v1.Status) {
 		headline += fmt.Sprintf(" (%sfor %s, since %s)", state, human.Duration(s.Time.Sub(verdict.Since)),
 			formatTime(verdict.Since))
 	}
-	fmt.Fprintf(t.out, "%s: %s\n", strings.ToUpper(v1.OneLine(string(verdict.Level))), v1.OneLine(headline))
+	return v1.OneLine(strings.ToUpper(string(verdict.Level)) + ": " + headline)
+}
+
+// printVerdict prints the headline, the cause and the action on separate lines.
+func printVerdict(t terminal, s *v1.Status) {
+	verdict := s.Verdict
+	fmt.Fprintln(t.out, verdictLine(s))
 	if verdict.Explanation != "" {
 		fmt.Fprintln(t.out, v1.OneLine(verdict.Explanation))
 	}
@@ -181,45 +225,6 @@ func formatLastRetry(c v1.Console) string {
 	return " (last retry at " + formatTime(c.LastTry) + ")"
 }
 
-// printFilterCounts prints how much each pipeline's filter has filtered out, with a few examples.
-func printFilterCounts(t terminal, s *v1.Status) {
-	filters := 0
-	anyFilteredOut := false
-	for _, p := range s.Pipelines {
-		if f := p.Filter; !f.Since.IsZero() {
-			filters++
-			anyFilteredOut = anyFilteredOut || f.Held > 0
-			setting := "Filter"
-			noun := "alerts"
-			if p.OfEvents() {
-				setting = "EventFilter"
-				noun = "events"
-			}
-			fmt.Fprintf(t.out, "\n%s of %s since %s: %d %s filtered out, %d passed\n",
-				setting, v1.OneLine(p.Name), formatTime(f.Since), f.Held, noun, f.Passed)
-		}
-	}
-	if !anyFilteredOut { // the examples may include older alerts, which the counts leave out
-		return
-	}
-	if filters > 1 && len(s.HeldBack) > 0 {
-		fmt.Fprintln(t.out, "\nFiltered out for at least one destination:")
-	}
-	for _, h := range s.HeldBack[:min(len(s.HeldBack), 3)] {
-		fmt.Fprintf(t.out, "  such as %s, %s\n", h.Title(), v1.OneLine(h.Severity))
-	}
-}
-
-func formatLag(p v1.Pipeline) string {
-	switch {
-	case p.Phase == "": // no node polls SCOM, or this node does not know the pipeline's state
-		return "–"
-	case !p.LagKnown:
-		return "unknown until a poll completes"
-	}
-	return fmt.Sprintf("%.1f s", p.LagSeconds)
-}
-
 // printEtcd prints the state of etcd, if the cluster uses it.
 func printEtcd(t terminal, etcd *v1.Etcd) {
 	if etcd == nil {
@@ -260,23 +265,25 @@ func printTakeoverPreview(t terminal, s *v1.Status) {
 	}
 }
 
-// printWaitingAndParked prints the counts of waiting and rejected close requests and of parked
-// entries, and the alerts that are being retried.
-func printWaitingAndParked(t terminal, s *v1.Status) {
+// printWaitingAndParked counts the waiting close requests and the parked entries. With all, it also prints
+// examples, the refused senders, and the alerts that are being retried.
+func printWaitingAndParked(t terminal, s *v1.Status, all bool) {
 	if s.Outbox.Pending > 0 {
-		fmt.Fprintf(t.out, "\nclose requests waiting: %d, the oldest since %s: scomconnector outbox\n",
+		fmt.Fprintf(t.out, "close requests waiting: %d, the oldest since %s: scomconnector outbox\n",
 			s.Outbox.Pending, formatTime(s.Outbox.Oldest))
 	}
+	if s.Refused.Count > 0 || s.Parked.Count > 0 {
+		fmt.Fprintf(t.out, "parked: %d close requests, %d alerts: scomconnector parked list\n", s.Refused.Count, s.Parked.Count)
+	}
+	if !all {
+		return
+	}
+	printParkedEvents(t, s.Parked.Newest[:min(len(s.Parked.Newest), 3)])
 	for _, from := range s.RefusedSenders {
 		fmt.Fprintf(t.out, "close requests refused: %d from %s, the last at %s: %s\n",
 			from.Count, v1.OneLine(from.Address), formatTime(from.Last), v1.OneLine(from.Cause.Words()))
 	}
 	printRetrying(t, s.SetAside)
-	if s.Refused.Count > 0 || s.Parked.Count > 0 {
-		fmt.Fprintf(t.out, "\nparked: %d close requests, %d alerts: scomconnector parked list\n",
-			s.Refused.Count, s.Parked.Count)
-		printParkedEvents(t, s.Parked.Newest[:min(len(s.Parked.Newest), 3)])
-	}
 }
 
 // formatLastResponse formats the time of a server's last successful response. A node has that time

@@ -7,18 +7,11 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// maxMutesInStatus limits the list of mutes, so that the rest of the status stays on the screen.
-const maxMutesInStatus = 10
-
 // printActiveMutes lists the active mutes. They are shown even if the status is OK, because a mute
 // may be the reason why nobody was notified of a fault.
-func printActiveMutes(t terminal, s *v1.Status) {
+func printActiveMutes(t terminal, s *v1.Status, limit int) {
 	active := v1.ActiveMutes(s.Mutes)
-	if len(active) == 0 {
-		return
-	}
-	fmt.Fprintln(t.out)
-	listed := min(len(active), maxMutesInStatus)
+	listed := min(len(active), limit)
 	for _, m := range active[:listed] {
 		until := fmt.Sprintf("%s, until %s (%s)", m.MuteSelection, formatTime(m.Until), human.Ago(s.Time, m.Until))
 		fmt.Fprintf(t.out, "mute %s: %s\n", v1.OneLine(m.ID), human.Join("; ", until, v1.HeldBackText(m)))

@@ -20,12 +20,11 @@ func TestStatusShowsAMuteOfAlarmsFirstAmong500(t *testing.T) {
 	s.Mutes = append(s.Mutes,
 		v1.Mute{ID: "patch", MuteSelection: v1.MuteSelection{Alarms: true}, Active: true, Until: now.Add(3 * time.Hour)},
 		v1.Mute{ID: "planned", MuteSelection: v1.MuteSelection{All: true}, Until: now.Add(9 * time.Hour)})
-	out := printedStatus(t, s)
+	out := briefStatus(t, s)
 	for _, want := range []string{
-		"STOPPED: SCOM unreachable\n\n" +
-			"mute patch: the alarms about outages, until 2026-03-01 15:00:00Z (in 3 h)\n" +
+		"\nmute patch: the alarms about outages, until 2026-03-01 15:00:00Z (in 3 h)\n" +
 			"mute m300: alerts on web300, until 2026-03-01 13:00:00Z (in 1 h); 7 alerts held back\n",
-		"490 more active mutes; 490 alerts held back: scomconnector mute list\n",
+		"498 more active mutes; 498 alerts held back: scomconnector mute list\n",
 	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("got\n%s\nwant\n%s", out, want)

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -11,7 +12,7 @@ import (
 func printedStatus(t *testing.T, s v1.Status) string {
 	t.Helper()
 	var out strings.Builder
-	must(t, printStatus(terminal{out: &out}, &s))
+	must(t, printStatus(terminal{out: &out}, &s, true))
 	return out.String()
 }
 
@@ -54,17 +55,42 @@ func TestStatusNamesTheCommandThatIsTaken(t *testing.T) {
 	}
 }
 
-func TestStatusBeginsWithHeadlineCauseAndAction(t *testing.T) {
+func TestStatusEndsWithHeadlineCauseAndAction(t *testing.T) {
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	since := now.Add(-4 * time.Minute)
 	for want, v := range map[string]v1.Verdict{
-		"STOPPED: hook is down (not delivering for 4 min, since 2026-01-02 03:00:05Z)\nIt returns HTTP 503.\nAction: check it\n\n": {
+		"STOPPED: hook is down (not delivering for 4 min, since 2026-01-02 03:00:05Z)\nIt returns HTTP 503.\nAction: check it\n": {
 			Level: v1.Stopped, Text: "the sentence", Headline: "hook is down", Explanation: "It returns HTTP 503.", Do: "check it", Since: since,
 		},
-		"OK: Delivering\nAll is sent.\n\n": {Level: v1.OK, Text: "the sentence", Headline: "Delivering", Explanation: "All is sent.", Since: since},
+		"OK: Delivering\nAll is sent.\n": {Level: v1.OK, Text: "the sentence", Headline: "Delivering", Explanation: "All is sent.", Since: since},
 	} {
-		if out := printedStatus(t, v1.Status{Time: now, Verdict: v}); !strings.HasPrefix(out, want) {
-			t.Errorf("got\n%s\nwant it to begin with\n%s", out, want)
+		headline, _, _ := strings.Cut(want, "\n")
+		if out := briefStatus(t, v1.Status{Time: now, Verdict: v}); !strings.HasPrefix(out, headline) || !strings.HasSuffix(out, want) {
+			t.Errorf("got\n%s\nwant it to begin with the first line of this, and to end with all:\n%s", out, want)
 		}
+	}
+}
+
+func briefStatus(t *testing.T, s v1.Status) string {
+	t.Helper()
+	var out strings.Builder
+	must(t, printStatus(terminal{out: &out}, &s, false))
+	return out.String()
+}
+
+func TestTheStatusOfEightDestinationsFits30RowsOnABadNight(t *testing.T) {
+	s := wholeStatus("")
+	s.Verdict = v1.Verdict{Level: v1.Stopped, Headline: "All is down", Explanation: "Nothing responds.", Do: "look"}
+	s.Outbox.Pending, s.Parked.Count, s.Maintenance = 3, 4, []string{"secondary"}
+	s.Destinations = nil
+	for i := range 8 {
+		name := fmt.Sprint("team", i)
+		s.Destinations = append(s.Destinations, v1.Destination{Name: name})
+		s.Warnings = append(s.Warnings, name+" has no alarms")
+		s.NextTries = append(s.NextTries, v1.NextTry{What: v1.TryLAM, Name: name})
+		s.Mutes = append(s.Mutes, v1.Mute{ID: name, MuteSelection: v1.MuteSelection{Host: name}, Active: true})
+	}
+	if out := briefStatus(t, s); strings.Count(out, "\n") > 30 || !strings.Contains(out, "\nteam7 ") {
+		t.Errorf("got\n%s\nwant every destination, in 30 rows", out)
 	}
 }

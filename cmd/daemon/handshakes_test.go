@@ -53,6 +53,7 @@ func TestFailedHandshakesAreCountedByCause(t *testing.T) {
 			server, err := n.newAPIServer()
 			must(t, err)
 			defer server.Close()
+			defer n.forwarded.Close()
 			network := pipenet.New()
 			ln, _ := network.Listen("node:8085")
 			go n.listenAndServe(server, ln)

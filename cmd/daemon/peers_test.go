@@ -8,31 +8,21 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-
-	v1 "scomconnector/api/v1"
 )
 
 // question has every field that a request between nodes may have, as released versions read it.
 type question struct {
-	Ask      string         `json:"ask"`
-	Settings []byte         `json:"settings"`
-	Trace    *v1.TraceQuery `json:"trace"`
-	After    uint64         `json:"after"`
-	Now      bool           `json:"now"`
-	Words    []string       `json:"words"`
-	Standby  string         `json:"standby"`
-	ID       string         `json:"id"`
-	Pipeline string         `json:"pipeline"`
-	Key      string         `json:"key"`
-	What     string         `json:"what"`
-	Unlocked bool           `json:"unlocked"`
-	List     bool           `json:"list"`
+	Ask      string   `json:"ask"`
+	Settings []byte   `json:"settings"`
+	After    uint64   `json:"after"`
+	Now      bool     `json:"now"`
+	Words    []string `json:"words"`
+	Standby  string   `json:"standby"`
+	Key      string   `json:"key"`
 	Stopped  struct {
 		Cluster string `json:"cluster"`
 		Node    string `json:"node"`
 	} `json:"stopped"`
-	Destination string `json:"destination"`
-	Ended       bool   `json:"ended"`
 }
 
 // releasedForm fails the test if a node of a released version would overlook a part of the request.
@@ -50,24 +40,16 @@ func TestEveryReleasedRequestIsAnswered(t *testing.T) {
 	const id = `"5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01"`
 	for request, want := range map[string]string{
 		`{"ask":"work"}`: `"version":1`,
-		`{"ask":"settings","settings":"eyJGaWx0ciI6MX0="}`:                       `Filtr`,
-		`{"ask":"list mute","id":"a"}`:                                           `"refusal"`,
-		`{"ask":"preview list mute","id":"a"}`:                                   `{`,
-		`{"ask":"send open","destination":"default","ended":true}`:               `"pending":true`,
-		`{"ask":"certificates"}`:                                                 `{`,
-		`{"ask":"report"}`:                                                       `"level"`,
-		`{"ask":"resend","id":"a","pipeline":"alerts/default","key":` + id + `}`: `"fault":"no pipeline"`,
-		`{"ask":"try","id":"a","what":"lam"}`:                                    `"fault":"no pipeline"`,
-		`{"ask":"simulate","id":"a","settings":"e30=","list":true}`:              `"pending":true`,
-		`{"ask":"trace","trace":{}}`:                                             `RecordDays`,
-		`{"ask":"latest","trace":{}}`:                                            `RecordDays`,
-		`{"ask":"record","after":7}`:                                             `"kept":false`,
-		`{"ask":"unrecorded","words":["sql07"]}`:                                 `"moreWaiting":false`,
-		`{"ask":"shown","now":true,"key":` + id + `}`:                            `"Known":false`,
-		`{"ask":"history","after":7}`:                                            `{`,
-		`{"ask":"clear-stop","stopped":{"cluster":"c","node":"secondary"}}`:      `true`,
-		`{"ask":"fingerprints"}`:                                                 `"byKey"`,
-		`{"ask":"mismatch","standby":"secondary"}`:                               `{}`,
+		`{"ask":"settings","settings":"eyJGaWx0ciI6MX0="}`:                  `Filtr`,
+		`{"ask":"certificates"}`:                                            `{`,
+		`{"ask":"report"}`:                                                  `"level"`,
+		`{"ask":"record","after":7}`:                                        `"kept":false`,
+		`{"ask":"unrecorded","words":["sql07"]}`:                            `"moreWaiting":false`,
+		`{"ask":"shown","now":true,"key":` + id + `}`:                       `"Known":false`,
+		`{"ask":"history","after":7}`:                                       `{`,
+		`{"ask":"clear-stop","stopped":{"cluster":"c","node":"secondary"}}`: `true`,
+		`{"ask":"fingerprints"}`:                                            `"byKey"`,
+		`{"ask":"mismatch","standby":"secondary"}`:                          `{}`,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			releasedForm(t, []byte(request))

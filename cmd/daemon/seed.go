@@ -50,7 +50,7 @@ func (n *node) seedSettings(ctx context.Context) {
 			}
 			last := n.settingsFile.lastKnown()
 			text, author := last.Seed(n.opts.Node, n.opts.ClusterText, n.dataLoss.hadRun)
-			n.propose(ctx, state.SetConfig{Text: text, Author: author, At: time.Now().UTC()})
+			n.proposeSeed(ctx, state.SetConfig{Text: text, Author: author, At: time.Now().UTC()})
 		}
 		if !retry.Sleep(ctx, seedCheckInterval) {
 			return
@@ -58,12 +58,30 @@ func (n *node) seedSettings(ctx context.Context) {
 	}
 }
 
-// propose makes one attempt to commit op. The caller reads the outcome from the state.
-func (n *node) propose(ctx context.Context, op state.Op) {
+// proposeSeed makes one attempt to commit the saved people, and then op. The caller reads the outcome
+// from the state.
+func (n *node) proposeSeed(ctx context.Context, op state.Op) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	if _, err := n.coord.Propose(ctx, op); err != nil {
+	err := n.people.Seed(ctx)
+	if err == nil {
+		_, err = n.coord.Propose(ctx, op)
+	}
+	if err != nil {
 		n.log.Debug("a proposal failed; retrying", "error", err)
+	}
+}
+
+// persistPeople keeps the copy of the people up to date, for backups.
+func (n *node) persistPeople(ctx context.Context) {
+	if n.people.DataDir == "" {
+		return
+	}
+	for range retry.Every(ctx, time.Second) {
+		if err := n.people.SaveCopy(); err != nil {
+			n.log.Warn("cannot save the copy of the people, which backup reads", "error", err)
+			retry.Sleep(ctx, saveRetryDelay)
+		}
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"scomconnector/api"
 	"scomconnector/cluster"
+	"scomconnector/cmd/daemon/openalerts"
 	"scomconnector/cmd/daemon/operator"
 	"scomconnector/cmd/daemon/tokens"
 )
@@ -33,7 +34,7 @@ func (n *node) newAPIServer() (*http.Server, error) {
 		}
 	}
 
-	handler := api.New(cfg, api.Deps{
+	handlers := api.New(cfg, api.Deps{
 		Status:               n.status,
 		LivenessProblems:     n.livenessProblems,
 		ReadinessProblems:    n.readinessProblems,
@@ -46,13 +47,21 @@ func (n *node) newAPIServer() (*http.Server, error) {
 		Actions:              n.actions,
 		Closes:               n.closes,
 		Leadership:           n.leadership,
+		Leader:               operator.Leader{Cluster: n.cluster, Members: n.coord, Version: n.opts.Version},
+		People:               n.people,
+		Alerts:               openalerts.New(n.delivery),
 		Senders:              n.senders,
 		ExchangeMemberHeader: n.membership.exchangeIntroductions,
-		Settings:             operator.Settings{Cluster: n.cluster, Log: n.log},
-		Parked:               operator.Parked{Cluster: n.cluster, Titles: n.tracer.Title},
+		Settings:             operator.Settings{Cluster: n.cluster, Actions: n.actions, Log: n.log},
+		Parked:               operator.Parked{Cluster: n.cluster, Delivery: n.delivery, Titles: n.tracer.Title},
 		Cursors:              operator.Cursors{Cluster: n.cluster},
 	})
-	return n.newHTTPServer(handler)
+	server, err := n.newHTTPServer(handlers)
+	if err != nil {
+		return nil, err
+	}
+	n.serveForwarded(server, handlers.Forwarded)
+	return server, nil
 }
 
 func (n *node) newHTTPServer(handler http.Handler) (*http.Server, error) {

@@ -39,7 +39,8 @@ func (s *environment) runScenario(ctx context.Context, out *screen, opts Options
 	out.printLine("That is the Primary, which is the leader. The other nodes are at\n%s (Secondary) and %s (witness).",
 		s.nodes[1].url, s.nodes[2].url)
 	out.printLine(
-		"\nOpen %s to see what Moogsoft, PagerDuty and Slack show.\nClose an alert there, and SCOM and the others follow.",
+		"\nOpen %s to see what Moogsoft, PagerDuty and Slack show.\n"+
+			"Close an alert there, or acknowledge it under \"Details and actions\".",
 		s.pageURL())
 
 	if err := s.playExamples(ctx, out, servers); err != nil {
@@ -88,8 +89,8 @@ func (s *environment) playExamples(ctx context.Context, out *screen, servers *si
 	}
 
 	names := lists.Map(s.receivers(), func(r receiver) string { return r.name })
-	out.printLine("\nSCOM and the destinations are simulated. Find these on the Alerts page:")
-	out.printLine("  sql07  an error, delivered to %s", human.List(names, "and"))
+	out.printLine("\nSCOM and the destinations are simulated. Search the first page for these:")
+	out.printLine("  sql07  Critical, delivered to %s", human.List(names, "and"))
 	out.printLine("  web03  a warning, delivered to Moogsoft and filtered out for ServiceNow")
 	if err := s.closeFromMoogsoft(ctx, closedID); err != nil {
 		return err

@@ -38,6 +38,10 @@ type Active struct {
 // ActiveCopyName is the file in DataDir that holds the node's copy of Active.
 const ActiveCopyName = "settings.json"
 
+// PeopleCopyName is the file in DataDir that holds the node's copy of the people, as a JSON object by
+// the hashes of their tokens.
+const PeopleCopyName = "people.json"
+
 // LoadFromState copies the settings in use from the replicated state.
 func (a *Active) LoadFromState(s *state.State) {
 	c := s.Config()

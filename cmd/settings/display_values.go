@@ -2,9 +2,6 @@ package settings
 
 import (
 	"fmt"
-	"maps"
-	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/tailscale/hujson"
@@ -12,15 +9,12 @@ import (
 
 // DisplayValue is one key of SCOMConnectorConfig.json with its value, formatted for people.
 type DisplayValue struct {
-	Entry   string // the server or destination that has the key, such as ScomServers[0]; empty at the top level
-	Key     string // a path such as Mapping.class
-	Text    string
-	Default bool // the file does not set the key
+	Entry string // the server or destination that has the key, such as ScomServers[0]; empty at the top level
+	Key   string // a path such as Mapping.class
+	Text  string
 }
 
-// DisplayValues lists the keys that a text sets, in the text's order, followed by the top-level
-// defaults that remain in force. Secrets are hidden. The defaults of an entry are left out, because
-// they depend on its type.
+// DisplayValues lists the keys that a text sets, in the text's order. Secrets are hidden.
 func DisplayValues(text []byte) []DisplayValue {
 	text = Masked(text)
 	root, fault := ParseJSON(ClusterFileName, text)
@@ -29,13 +23,7 @@ func DisplayValues(text []byte) []DisplayValue {
 	}
 	HideInAddresses(&root)
 	c, _ := ParseCluster(ClusterFileName, text, Options{}) // a hidden secret is a fault, and all other keys are still read
-	all := givenValues("", "", &root, c.table())
-	for _, d := range defaultValues(c.table()) {
-		if !slices.ContainsFunc(all, func(v DisplayValue) bool { return v.Entry == "" && v.Key == d.Key }) {
-			all = append(all, d)
-		}
-	}
-	return all
+	return givenValues("", "", &root, c.table())
 }
 
 // givenValues lists the members of an object recursively. It includes keys that the table lacks,
@@ -65,31 +53,6 @@ func givenValues(entry, path string, object *hujson.Value, table []key) []Displa
 			all = append(all, DisplayValue{Entry: entry, Key: joinPath(path, name), Text: v.Value.(hujson.Literal).String()})
 		default:
 			all = append(all, DisplayValue{Entry: entry, Key: joinPath(path, name), Text: k.withUnit(compactJSON(v))})
-		}
-	}
-	return all
-}
-
-// defaultValues lists the values that the table points to, marked as defaults. Keys without a value
-// are left out.
-func defaultValues(table []key) []DisplayValue {
-	var all []DisplayValue
-	add := func(name, text string) { all = append(all, DisplayValue{Key: name, Text: text, Default: true}) }
-	for _, k := range table {
-		if k.name == "IsPrimary" { // the key has no effect, and "false" would mislead on the Primary
-			continue
-		}
-		switch stored := k.schema().Default.(type) {
-		case string:
-			add(k.name, stored)
-		case bool:
-			add(k.name, strconv.FormatBool(stored))
-		case float64:
-			add(k.name, k.withUnit(strconv.FormatFloat(stored, 'f', -1, 64)))
-		case map[string]int:
-			for _, name := range slices.Sorted(maps.Keys(stored)) {
-				add(joinPath(k.name, name), strconv.Itoa(stored[name]))
-			}
 		}
 	}
 	return all

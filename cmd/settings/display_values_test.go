@@ -21,10 +21,6 @@ func TestValuesAreThoseOfTheTextAndTheRemainingDefaults(t *testing.T) {
 		{Key: "OverlapSeconds", Text: "2m"},
 		{Key: "CallbackActions.Closed", Text: "250"},
 		{Key: "OfALaterRelease", Text: "[1,2]"},
-		{Key: "CallbackActions.Resolved", Text: "254", Default: true},
-		{Key: "SettleSeconds", Text: "30 seconds", Default: true},
-		{Key: "MinPollCycleTime", Text: "1 second", Default: true},
-		{Key: "MaxBatchEvents", Text: "500", Default: true},
 	} {
 		got := slices.DeleteFunc(slices.Clone(all), func(v DisplayValue) bool { return v.Entry != want.Entry || v.Key != want.Key })
 		if !slices.Equal(got, []DisplayValue{want}) {

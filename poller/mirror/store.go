@@ -67,25 +67,47 @@ func newStore(maxBytes int) *Store {
 	return &Store{maxBytes: maxBytes, index: map[alert.ID]int32{}, closed: map[alert.ID]queryNumber{}}
 }
 
-// OpenAlerts returns the alerts in the Store. Each is valid until the next, and its InMaintenance may
-// date from the last pass. The coverage is CoversSome unless polls are up to date.
-func (m *Mirror) OpenAlerts() (iter.Seq[*alert.Alert], Coverage) {
+// OpenRows returns the rows in the Store. Their InMaintenance may date from the last pass. The coverage is
+// CoversSome unless polls are up to date.
+func (m *Mirror) OpenRows() (iter.Seq[*Row], Coverage) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	coverage := CoversSome
 	if m.isCurrent() {
 		coverage = m.store.coverage()
 	}
-	return func(yield func(*alert.Alert) bool) {
-		var a alert.Alert
+	return func(yield func(*Row) bool) {
 		for rows, next := m.store.chunk(0); len(rows) > 0; rows, next = m.store.chunk(next) {
 			for _, r := range rows {
-				if !yield(r.Unpack(&a).Alert) {
+				if !yield(r) {
 					return
 				}
 			}
 		}
 	}, coverage
+}
+
+// OpenAlerts is like OpenRows, but unpacks them. Each alert is valid until the next.
+func (m *Mirror) OpenAlerts() (iter.Seq[*alert.Alert], Coverage) {
+	rows, coverage := m.OpenRows()
+	return func(yield func(*alert.Alert) bool) {
+		var a alert.Alert
+		for r := range rows {
+			if !yield(r.Unpack(&a).Alert) {
+				return
+			}
+		}
+	}, coverage
+}
+
+// OpenRow returns an alert's row in the Store, or nil.
+func (m *Mirror) OpenRow(id alert.ID) *Row {
+	m.store.mu.Lock()
+	defer m.store.mu.Unlock()
+	if i, isStored := m.store.index[id]; isStored {
+		return m.store.slots[i].row
+	}
+	return nil
 }
 
 // DistrustStore makes sweeps read SCOM, until a pass has renewed the Store.

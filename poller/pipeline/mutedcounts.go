@@ -32,6 +32,16 @@ func (s *Shared) MutedCounts() map[string]int {
 	return counts
 }
 
+// MutedAlerts returns the open alerts that a mute withholds from any destination. An alert may occur twice.
+func (s *Shared) MutedAlerts() (ids []alert.ID) {
+	s.muted.mu.Lock()
+	defer s.muted.mu.Unlock()
+	for m := range s.muted.pipelinesByAlert {
+		ids = append(ids, m.alertID)
+	}
+	return ids
+}
+
 // move counts the alert under another mute, for one pipeline. The zero handle stands for no mute.
 func (c *mutedCounts) move(id alert.ID, from, to unique.Handle[string]) {
 	c.mu.Lock()

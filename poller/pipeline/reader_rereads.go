@@ -334,8 +334,12 @@ func (r *reader) limitCursorToRereads(result *pollResult) {
 	all.undeliveredSince = time.Time{}
 	all.mayBeOverdue = false
 	all.staleRows = 0
+	var onHold []alert.ID
 	for _, entry := range all.pending() {
 		count[entry.cause]++
+		if entry.cause == rereadAfterHold {
+			onHold = append(onHold, entry.version.ID)
+		}
 		if entry.cause == rereadStaleRow && !entry.notReturned {
 			all.staleRows++
 		}
@@ -350,7 +354,7 @@ func (r *reader) limitCursorToRereads(result *pollResult) {
 	}
 
 	r.pipeline.live.deferredEnds.Store(count[rereadDeferredEnd])
-	r.pipeline.live.onHold.Store(count[rereadAfterHold])
+	r.pipeline.live.onHold.Store(&onHold)
 	switch {
 	case r.pipeline.cfg.HasGroups:
 	case count[rereadInMaintenance] == 0:

@@ -202,7 +202,9 @@ func (p *Pipeline) Status() Status {
 	s.Skipped = int(live.skipped.Load())
 	s.Acknowledged = int(live.acknowledged.Load())
 	s.Summaries = p.summaryStatuses()
-	s.OnHold = int(live.onHold.Load())
+	if onHold := live.onHold.Load(); onHold != nil {
+		s.OnHold = len(*onHold)
+	}
 	s.RereadInterval = time.Duration(live.rereadInterval.Load())
 
 	s.overridePhase(commitError != "")

@@ -40,12 +40,13 @@ type liveStatus struct {
 	warnings    map[string]string          // by the keys in warningKeys
 	blockages   [numBlockageSlots]blockage // why new alerts are not sent; one slot per kind of reason
 
-	read, posted, accepted atomic.Uint64 // for Status.Flow; updated for each alert
-	passed, filtered       atomic.Int64  // for Status.Filter
-	skipped, onHold        atomic.Int64  // for Status.Skipped and Status.OnHold
-	acknowledged           atomic.Int64  // for Status.Acknowledged
-	deferredEnds           atomic.Int64  // a pager's closes and resolves that the reader has left in SCOM for later
-	rereadInterval         atomic.Int64  // for Status.RereadInterval
+	read, posted, accepted atomic.Uint64              // for Status.Flow; updated for each alert
+	passed, filtered       atomic.Int64               // for Status.Filter
+	skipped                atomic.Int64               // for Status.Skipped
+	onHold                 atomic.Pointer[[]alert.ID] // nil stands for none
+	acknowledged           atomic.Int64               // for Status.Acknowledged
+	deferredEnds           atomic.Int64               // a pager's closes and resolves that the reader has left in SCOM for later
+	rereadInterval         atomic.Int64               // for Status.RereadInterval
 }
 
 // set calls change with the lock held.

@@ -23,6 +23,20 @@ func (p *Pipeline) Waiting() []alert.Change {
 	return changes
 }
 
+// WaitingIDs returns the alerts of Waiting, and those that are on hold. An alert may occur twice.
+func (p *Pipeline) WaitingIDs() (ids []alert.ID) {
+	if onHold := p.live.onHold.Load(); onHold != nil {
+		ids = append(ids, *onHold...)
+	}
+	p.live.waiting.mu.Lock()
+	ids = slices.AppendSeq(ids, maps.Keys(p.live.waiting.byAlert))
+	p.live.waiting.mu.Unlock()
+	for _, change := range p.queuedChanges() {
+		ids = append(ids, change.ID)
+	}
+	return ids
+}
+
 // queuedChanges returns the newest event of each alert in flight.
 func (p *Pipeline) queuedChanges() []alert.Change {
 	p.live.mu.Lock()

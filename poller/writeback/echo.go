@@ -50,6 +50,7 @@ type echo struct {
 	hash     uint64        // hash of the alert after the write, if nobody else changes it
 	from, to alert.Millis  // bounds of the write by SCOM's clock; to is zero until it finishes
 	readDate alert.Millis  // SCOM's time at the preceding read; zero if unknown
+	isNews   bool          // see Request.IsNews
 }
 
 func (e *echoStore) init() {
@@ -76,6 +77,7 @@ func (e *echoStore) begin(snap snapshot, q Request, state uint8, account string)
 		account:  account,
 		hash:     e.hashOf(withFields(a, q.Fields)),
 		readDate: snap.serverDate,
+		isNews:   q.IsNews,
 		from:     snap.serverDate.Add(-echoClockTolerance),
 	}
 }
@@ -114,7 +116,7 @@ func (e *echoStore) isEcho(a *alert.Alert, old alert.Version) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	write, ok := e.byAlert[a.ID]
-	if !ok || write.readDate == 0 || old != write.before || a.ResolutionState != write.state {
+	if !ok || write.isNews || write.readDate == 0 || old != write.before || a.ResolutionState != write.state {
 		return false
 	}
 	if write.account == "" || !strings.EqualFold(write.account, a.LastModifiedBy) {

@@ -21,6 +21,8 @@ type Request struct {
 	// Such a request never overrides a change made in SCOM (conditional.go). If it fails, it is
 	// skipped, and not parked (set aside for an operator).
 	Conditional bool
+	// IsNews is set if the request comes from no destination. Its result is then no echo.
+	IsNews bool
 	// InDoubt is set if a leader has begun to write the request, or may have.
 	InDoubt bool
 	// SeenModified is the alert's LastModified just before a leader last began to write the

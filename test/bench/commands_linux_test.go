@@ -70,15 +70,7 @@ type teamSite struct {
 const pollingOff = `"IsActiveAlertPolling": false,`
 
 func newTeamSite(b *testing.B, scale int) *teamSite {
-	site := &teamSite{b: b, teams: usualDestinations*scale - 1}
-	site.Testbed = rig.NewTestbed(b, rig.TestbedOptions{
-		NodeSettings:    rig.DefaultTiming,
-		SCOM:            scomtest.Options{NoVersionLog: true, DuplicateEvery: -1},
-		Receiver:        publishertest.Options{Lightweight: true},
-		ClusterSettings: pollingOff + `"InitialLookback": 0, "Destinations": [` + site.teamDestinations() + "],",
-	})
-	site.node = site.Procs[0]
-	site.settingsFile = site.Path("settings.json")
+	site := newEmptyTeamSite(b, usualDestinations*scale)
 	site.raiseWeek(usualClosed*scale, usualHosts*scale, scomtest.Closed)
 	site.recordClosedAlerts()
 	site.alertID = site.raiseWeek(usualOpen*scale, usualHosts*scale, 0)[0]
@@ -95,6 +87,20 @@ func newTeamSite(b *testing.B, scale int) *teamSite {
 	// The end of a mute brings the first reconcile forward, which would otherwise disturb a measurement.
 	site.run("mute", "remove", site.muteIDs[0], "--yes")
 	site.awaitIdle()
+	return site
+}
+
+// newEmptyTeamSite returns a site whose node has not started, and does not poll until startPolling.
+func newEmptyTeamSite(b *testing.B, destinations int) *teamSite {
+	site := &teamSite{b: b, teams: destinations - 1}
+	site.Testbed = rig.NewTestbed(b, rig.TestbedOptions{
+		NodeSettings:    rig.DefaultTiming,
+		SCOM:            scomtest.Options{NoVersionLog: true, DuplicateEvery: -1},
+		Receiver:        publishertest.Options{Lightweight: true},
+		ClusterSettings: pollingOff + `"InitialLookback": 0, "Destinations": [` + site.teamDestinations() + "],",
+	})
+	site.node = site.Procs[0]
+	site.settingsFile = site.Path("settings.json")
 	return site
 }
 
@@ -231,8 +237,8 @@ func (s *teamSite) measureIdle() {
 // measurePages requests each page once, because a second request could be served from a cache.
 func (s *teamSite) measurePages() {
 	paths := []string{
-		"/", "/alerts", "/alerts?open=true", "/alerts?what=muted", "/alerts?what=held", "/alerts?q=srv0123",
-		"/alerts?q=" + s.alertID, "/destinations", "/mutes", "/history", "/scom", "/cluster", "/settings", "/metrics",
+		"/", "/alerts", "/alerts?text=srv0123", "/alerts?what=muted", "/alerts?what=held", "/alerts?q=srv0123",
+		"/alerts/" + s.alertID, "/destinations", "/mutes", "/history", "/system", "/settings", "/metrics",
 	}
 	for _, path := range paths {
 		s.measure(strings.Replace(path, s.alertID, "ID", 1), func() {

@@ -67,7 +67,7 @@ func BenchmarkStorm(b *testing.B) {
 		}
 		b.Run(c.name+"/alertmanager", func(b *testing.B) {
 			pager := newSlowPager(b, c.limit)
-			c.compared(b, startAlertmanager(b, pager), pager)
+			c.compared(b, startAlertmanager(b, pagingRoute(pager)), pager)
 			pager.report(b)
 		})
 	}
@@ -151,11 +151,21 @@ func startStormNode(b *testing.B, pager *slowPager, summariseAfter int) *stormNo
 
 func (n *stormNode) raise(_ *testing.B, alerts []scomtest.Alert) { n.Group.RaiseAll(alerts) }
 
-// alertmanager is a real Alertmanager that opens an incident for each alert, as a node does. Its
-// group_wait equals a node's shortest poll cycle.
-type alertmanager struct{ address string }
+// pagingRoute returns the settings with which Alertmanager opens an incident for each alert, as a node
+// does. Its group_wait equals a node's shortest poll cycle.
+func pagingRoute(pager *slowPager) string {
+	return fmt.Sprintf(`route: {receiver: pager, group_by: ['...'], group_wait: 1s}
+receivers: [{name: pager, pagerduty_configs: [{url: %q, routing_key: %s, description: '{{.CommonLabels.alertname}}'}]}]
+`, pager.url, routingKey)
+}
 
-func startAlertmanager(b *testing.B, pager *slowPager) *alertmanager {
+// alertmanager is a real Alertmanager.
+type alertmanager struct {
+	address string
+	process *rig.Process
+}
+
+func startAlertmanager(b *testing.B, route string) *alertmanager {
 	program, err := exec.LookPath("prometheus-alertmanager")
 	rig.Require(b, err == nil, "prometheus-alertmanager")
 	address := freeport.Reserve(b)
@@ -165,21 +175,22 @@ func startAlertmanager(b *testing.B, pager *slowPager) *alertmanager {
 	b.Cleanup(p.Close)
 
 	settings := p.Path("config.yml")
-	p.WriteFile(settings, fmt.Sprintf(`route: {receiver: pager, group_by: ['...'], group_wait: 1s}
-receivers: [{name: pager, pagerduty_configs: [{url: %q, routing_key: %s, description: '{{.CommonLabels.alertname}}'}]}]
-`, pager.url, routingKey))
+	p.WriteFile(settings, route)
 	process.StartCommand(exec.Command(program,
 		"--config.file", settings, "--storage.path", p.Dir, "--web.listen-address", address, "--cluster.listen-address="))
 	rig.Await(b, "Alertmanager responds", time.Minute, func() bool {
 		_, responds := rig.FiringAlerts(address)
 		return responds
 	})
-	return &alertmanager{address: address}
+	return &alertmanager{address: address, process: process}
 }
 
 func (a *alertmanager) raise(b *testing.B, alerts []scomtest.Alert) {
 	body, err := json.Marshal(lists.Map(alerts, func(x scomtest.Alert) map[string]any {
-		return map[string]any{"labels": map[string]string{"alertname": x.Name, "instance": x.PrincipalName}}
+		return map[string]any{
+			"labels":      map[string]string{"alertname": x.Name, "instance": x.PrincipalName},
+			"annotations": map[string]string{"description": x.Description},
+		}
 	}))
 	if err != nil {
 		b.Fatal(err)

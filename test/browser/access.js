@@ -27,9 +27,9 @@
     level = +e.tagName[1];
   }
   for (const e of all("th")) if (!e.scope) faults.push(`a heading of a table that says not of what: ${where(e)}`);
-  for (const e of all("tbody tr:not(.error, .explained)")) if (!e.querySelector("th[scope=row]")) faults.push(`a row without a heading: ${where(e)}`);
+  for (const e of all("tbody > tr:not(.error, .more)")) if (!e.querySelector("th[scope=row]")) faults.push(`a row without a heading: ${where(e)}`);
   for (const e of all("a, button, summary")) if (!words(e)) faults.push(`nothing to read on ${where(e)}`);
-  for (const e of all("input:not([type=hidden]), select")) if (!e.labels.length) faults.push(`a field without a label: ${where(e)}`);
+  for (const e of all("input:not([type=hidden]), select")) if (!e.labels.length && !e.ariaLabel) faults.push(`a field without a label: ${where(e)}`);
   for (const e of all("[tabindex]")) if (e.tabIndex > 0) faults.push(`an order of its own for the keyboard: ${where(e)}`);
 
   // Contrast: WCAG 2.1 AA, 4.5 to 1, or 3 to 1 for large text.

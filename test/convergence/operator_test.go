@@ -24,7 +24,28 @@ type request struct {
 }
 
 func (s *site) request(a *alert) {
-	s.post(a, pick(s, "Closed", "Closed", "Closed", "Acknowledged", "Resolved"))
+	detail := pick(s, "Closed", "Closed", "Closed", "Acknowledged", "Resolved")
+	if verb, hasButton := buttons[detail]; hasButton && len(a.versions)%3 == 0 {
+		s.press(a, verb)
+		return
+	}
+	s.post(a, detail)
+}
+
+var buttons = map[string]string{"Closed": "close", "Acknowledged": "acknowledge"}
+
+// press does what a button on the alert's page does. Whatever comes of it, the receivers must follow SCOM.
+func (s *site) press(a *alert, verb string) {
+	if verb == "close" {
+		a.closesPosted = append(a.closesPosted, time.Now())
+	}
+	n := pick(s, s.nodes...)
+	s.note(a.name, "%s on the alert's page at %s", verb, n.id)
+	s.commands.Go(func() {
+		if resp, err := n.api.HTTP.Post("http://"+n.host+":8085/api/v1/alerts/"+a.id+"/"+verb, "", nil); err == nil {
+			resp.Body.Close()
+		}
+	})
 }
 
 // post calls /event_post/, as a moobot or a runbook does.

@@ -2,7 +2,6 @@ package convergence
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -97,11 +96,11 @@ func TestACloseFollowsAReopeningThatRestoredDataLacks(t *testing.T) {
 	})
 }
 
-func TestAfterALossOfDataThePageSaysHowToSendWhatWasSkipped(t *testing.T) {
+func TestAfterALossOfDataWhatWasSkippedIsCountedAndCanBeSent(t *testing.T) {
 	keyedStory(t, 1, pager, sending{changes: "state", startNow: true}, func(s *site, to destination) {
-		warned := func() bool {
+		counted := func() bool {
 			_, status := s.leader()
-			return slices.ContainsFunc(status.Warnings, func(w string) bool { return strings.Contains(w, "2") && strings.Contains(w, "FirstStart") })
+			return status.Pipelines[0].Skipped == 2
 		}
 		s.kill(s.nodes[0])
 		missed := []*alert{s.delivered(), s.delivered()}
@@ -109,15 +108,15 @@ func TestAfterALossOfDataThePageSaysHowToSendWhatWasSkipped(t *testing.T) {
 		s.startAfter(moment, s.nodes[0], emptyData)
 		s.dataLost = time.Now().Add(moment)
 		s.emptied = s.dataLost
-		if s.pass(2 * moment); !warned() {
-			s.t.Error("no warning counts the skipped alerts")
+		if s.pass(2 * moment); !counted() {
+			s.t.Error("the status does not count the skipped alerts")
 		}
 		s.expect(to, missed[0], "")
 		text := strings.Replace(string(s.versions[0].text()), `"now"`, `"open"`, 1)
 		_, err := s.nodes[0].api.ApplySettings(s.t.Context(), []byte(text), 1, 0)
 		s.must(err)
-		if s.pass(moment); warned() {
-			s.t.Error("the warning stays")
+		if s.pass(moment); counted() {
+			s.t.Error("the count stays")
 		}
 		for _, a := range missed {
 			s.expect(to, a, "open")

@@ -7,8 +7,6 @@ import (
 	"net/url"
 	"path/filepath"
 	"regexp"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -75,51 +73,52 @@ func TestAVisitorsCloseReachesSCOMAndTheOthers(t *testing.T) {
 	s.interrupt()
 }
 
-// checkReadmeViews checks that the two pages in the README's pictures show what its text says.
-// With -readme-pictures, it also renews the pictures.
-func checkReadmeViews(b *browser.Browser, nodeURL, receivingURL string) {
+// awaitTexts opens a live page, and waits until it shows all the texts.
+func awaitTexts(b *browser.Browser, url string, texts ...string) {
 	b.T.Helper()
-	views := []struct {
-		picture string
-		url     string
-		texts   []string
-		height  int
-	}{
-		{
-			picture: "alerts.png",
-			url:     nodeURL + "/alerts",
-			texts:   []string{"Delivered", "Filtered out", "Resolve sent"},
-			height:  455,
-		},
-		{
-			picture: "receiving.png",
-			url:     receivingURL,
-			texts:   []string{"Closed by an operator", "Resolved", "Closed: Backup job failed"},
-			height:  490,
-		},
-	}
-	for _, view := range views {
-		rig.Await(b.T, fmt.Sprintf("%s shows %q", view.url, view.texts), time.Minute, func() bool {
-			b.LoadOn(view.url, browser.Laptop)
-			shown := strings.Join(b.Texts("body"), "")
-			return !slices.ContainsFunc(view.texts, func(text string) bool { return !strings.Contains(shown, text) })
-		})
-		if *readmePictures != "" {
-			b.Screenshot(filepath.Join(*readmePictures, view.picture), browser.Laptop.Width, view.height)
-		}
+	b.LoadOn(url, browser.Laptop)
+	for _, text := range texts {
+		b.AwaitTrue(text, 3*time.Minute, fmt.Sprintf("document.body.innerText.includes(%q)", text))
 	}
 }
 
-// renewStormPicture waits for the summary of the demo's storm, which begins after a minute.
-func renewStormPicture(b *browser.Browser, receivingURL string) {
+// renewPicture writes one of the README's pictures, if -readme-pictures asks for that.
+func renewPicture(b *browser.Browser, name string, height int) {
+	if *readmePictures != "" {
+		b.Screenshot(filepath.Join(*readmePictures, name), browser.Laptop.Width, height)
+	}
+}
+
+// renewStormPictures waits for the demo's storm, which begins after a minute.
+func renewStormPictures(b *browser.Browser, nodeURL, receivingURL string) {
 	b.T.Helper()
-	rig.Await(b.T, "PagerDuty and Slack show a summary", 3*time.Minute, func() bool {
-		b.LoadOn(receivingURL, browser.Laptop)
-		return !slices.ContainsFunc([]string{"#pagerduty", "#slack"}, func(column string) bool {
-			return !strings.Contains(strings.Join(b.Texts(column), ""), "on 15 objects")
-		})
-	})
-	b.Screenshot(filepath.Join(*readmePictures, "storm.png"), browser.Laptop.Width, 400)
+	b.LoadOn(receivingURL, browser.Laptop)
+	b.AwaitTrue("a summary at PagerDuty and Slack", 3*time.Minute,
+		`["pagerduty", "slack"].every(id => document.getElementById(id).innerText.includes("on 15 objects"))`)
+	renewPicture(b, "storm.png", 400)
+	awaitTexts(b, nodeURL+"/alerts", "25 alerts")
+	b.AwaitTrue("a complete list", 3*time.Minute, `!document.getElementById("incomplete")`)
+	renewPicture(b, "alerts.png", 455)
+}
+
+// acknowledgeFromAMessage taps the link of an incident and then a button, and looks into SCOM.
+func acknowledgeFromAMessage(b *browser.Browser, receivingURL string) {
+	b.T.Helper()
+	b.LoadOn(receivingURL, browser.Phone)
+	b.Click(`#pagerduty article.bad a[href*="/alerts/"]`)
+	const button = `button[value=acknowledge]`
+	b.AwaitTrue("the alert's page", time.Minute, fmt.Sprintf("!!document.querySelector(%q)", button))
+	if !b.OnFirstScreen(button) {
+		b.T.Error("the button is not on a phone's first screen")
+	}
+	b.CheckAccessibility()
+	b.Click(button)
+	b.AwaitTrue("SCOM's answer", time.Minute, `document.body.innerText.includes("The alert is acknowledged in SCOM.")`)
+
+	var scomURL string
+	b.Eval(`[...document.links].find(a => a.textContent === "Open in SCOM").href`, &scomURL)
+	b.LoadOn(scomURL, browser.Phone)
+	b.AwaitTrue("the state in SCOM", time.Minute, `document.querySelector("[data-system=SCOM] dd")?.textContent === "Acknowledged"`)
 }
 
 func TestTheDemosPageInABrowser_Slow(t *testing.T) {
@@ -128,7 +127,10 @@ func TestTheDemosPageInABrowser_Slow(t *testing.T) {
 	b := browser.New(t)
 	s := steadyDemo(t)
 	page := s.demoPage()
-	checkReadmeViews(b, s.await("address", time.Second, firstURL)[1], page)
+	node := s.await("address", time.Second, firstURL)[1]
+	awaitTexts(b, node+"/alerts", "Database is offline", "Told pagerduty")
+	awaitTexts(b, page, "Closed by an operator", "Resolved", "Closed: Backup job failed")
+	renewPicture(b, "receiving.png", 490)
 
 	const closedSystems = `document.querySelectorAll("#followed .closed").length`
 	for screen, column := range map[browser.Screen]string{browser.Laptop: "#pagerduty", browser.Phone: "#moogsoft"} {
@@ -145,14 +147,17 @@ func TestTheDemosPageInABrowser_Slow(t *testing.T) {
 		}
 	}
 
+	acknowledgeFromAMessage(b, page)
+
 	var link string
-	b.Eval(`document.querySelector("#slack a").href`, &link)
+	b.Eval(`[...document.querySelectorAll("#slack a")].find(a => a.textContent === "Open in SCOM").href`, &link)
 	b.LoadOn(link, browser.Laptop)
 	b.AwaitTrue("the alert of a message's link", time.Minute,
 		fmt.Sprintf(`%q.endsWith(new URLSearchParams(location.search).get("alert")) && document.querySelector("#followed dl")`, link))
 
 	if *readmePictures != "" {
-		renewStormPicture(b, page)
+		renewStormPictures(b, node, page)
+		b.LoadOn(page, browser.Laptop)
 	}
 
 	s.interrupt()

@@ -7,7 +7,7 @@ import (
 	"scomconnector/test/rig"
 )
 
-func TestANodeFromABackupAsksAboutSkippedAlerts_Slow(t *testing.T) {
+func TestANodeFromABackupHasItsPeopleAndAsksAboutSkippedAlerts_Slow(t *testing.T) {
 	rig.ParallelLong(t)
 	p := rig.NewTestbed(t, rig.TestbedOptions{ClusterSettings: rig.FastSettings + `"FirstStart": "now",`})
 	d := deskAt(t, p.Procs[0])
@@ -18,6 +18,9 @@ func TestANodeFromABackupAsksAboutSkippedAlerts_Slow(t *testing.T) {
 	}
 	p.AwaitAllDelivered(time.Minute)
 	p.WriteFile(p.Path("passphrase"), "correct horse battery")
+	d.types("people add alice --yes", 0, "token: ")
+	d.types("people add bob --yes", 0, "token: ")
+	d.types("people remove bob --yes", 0, "bob is removed")
 	d.types("backup "+p.Path("n1.backup")+" --passphrase-file "+p.Path("passphrase"), 0)
 	d.Kill()
 
@@ -28,4 +31,6 @@ func TestANodeFromABackupAsksAboutSkippedAlerts_Slow(t *testing.T) {
 	d.awaitReport("5 other open alerts")
 	d.types("reconcile confirm --yes", 0, "Accepted: 5 open alerts")
 	d.awaitReport("")
+	d.types("people add alice --yes", 1, "has a token already")
+	d.types("people remove bob --yes", 1, "no such person")
 }

@@ -288,7 +288,7 @@ func TestACriticalAlertThatNoPagerSelectsIsMarked(t *testing.T) {
 		if got := s.trace("primary", orphan).Summary; !strings.Contains(got, "No pager selects 1 Critical alert.") {
 			t.Errorf("trace says %q", got)
 		}
-		if got := strings.Count(s.get("primary", "/alerts"), "No pager</span>"); got != 1 {
+		if got := strings.Count(s.get("primary", "/alerts"), "Nobody was paged</span>"); got != 1 {
 			t.Errorf("the Alerts page marks %d alerts, want 1", got)
 		}
 	})
@@ -314,8 +314,8 @@ func TestAnAlertThatWentToItsTeamIsDeliveredAndFoundByThatTeam_Slow(t *testing.T
 		if got := s.found(v1.TraceQuery{Severity: "Warning"}); !slices.Equal(got, []string{warning}) {
 			t.Errorf("got the warnings %q, want %s", got, warning)
 		}
-		page := s.get("primary", "/alerts?destination=iis&severity=Error")
-		if !strings.Contains(page, "1 alert of severity Error for destination iis.") || strings.Contains(page, "Site is slow") {
+		page := s.get("primary", "/alerts?destination=iis&severity=Error&from=1h")
+		if !strings.Contains(page, "1 alert of severity Critical for destination iis.") || strings.Contains(page, "Site is slow") {
 			t.Errorf("the page does not show only the team's Critical alert:\n%s", page)
 		}
 	})

@@ -88,7 +88,7 @@ func TestDestinationsAreCalledByTheirNames(t *testing.T) {
 		logs.SetAzureFaults(publishertest.AzureFaults{NoRole: true})
 		id = w.raise(1)[0]
 		w.pass(time.Minute)
-		if out, _, _ := w.typed("", "status"); strings.Count(out, "waiting for the destination") != 2 {
+		if out, _, _ := w.typed("", "status"); strings.Count(out, " waiting, ") < 2 {
 			w.t.Errorf("want two pipelines that wait for their destination:\n%s", out)
 		}
 		w.runs("doctor", 1, "fail destination azure logon: denies access: the role is missing", "Action: "+azure.CauseRole.Remedy())

@@ -53,7 +53,7 @@ func TestEndedAlertsAreCountedListedAndSentAgain(t *testing.T) {
 		v.serves("primary", "/metrics", endedSeries("no_person", 1), endedSeries("timer", 22), endedSeries("skipped", 0))
 		const command = "scomconnector send --ended --destination pagerduty"
 		for _, node := range []string{"primary", "secondary"} {
-			v.serves(node, "/destinations", "Needs a decision", command, "20 of 23", `href="/alerts?q=`+undecided)
+			v.serves(node, "/destinations", "Needs a decision", command, "20 of 23", `href="/alerts/`+undecided)
 			if got := v.status(node).Verdict; !wordingtest.HasExplanation(got.Text, alert.CauseEndedButOpenInSCOM) || !strings.Contains(got.Do, command) {
 				v.t.Errorf("%s: got %+v", node, got)
 			}

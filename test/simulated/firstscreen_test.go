@@ -29,7 +29,7 @@ var screenshots = flag.String("screenshots", "",
 
 const maintenanceLink = "/maintenance?node=primary&action=enter"
 
-var allPages = []string{"/", "/alerts", "/mutes", "/history", "/destinations", "/scom", "/cluster", "/settings", "/help", maintenanceLink}
+var allPages = []string{"/", "/alerts", "/mutes", "/history", "/destinations", "/system", "/settings", "/help", maintenanceLink}
 
 // scene is the pages of a node at one moment, by address.
 type scene struct {
@@ -207,10 +207,10 @@ func checkFirstScreen(b *browser.Browser, s scene, path string, screen browser.S
 			wanted = append(wanted, "#action")
 		}
 		if screen == browser.Laptop {
-			wanted = append(wanted, ".flow", ".totals", "[aria-labelledby=h-chart]")
-			if !strings.Contains(s.pages[path], `id="warnings"`) {
-				wanted = append(wanted, "footer")
-			}
+			wanted = append(wanted, ".flow", ".totals")
+		}
+		if s.name != "no-leader" {
+			wanted = append(wanted, "#h-open")
 		}
 	case path == maintenanceLink && s.name != "no-leader":
 		wanted = append(wanted, ".stateline", "form[method=post] button")

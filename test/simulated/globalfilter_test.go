@@ -113,7 +113,7 @@ func TestTheGlobalFilterIsNamedAsTheCause(t *testing.T) {
 		if page := c.get("primary", "/alerts?q="+byGlobal); !strings.Contains(page, "did not match the GlobalFilter") {
 			c.t.Errorf("the Alerts page does not name the GlobalFilter:\n%s", page)
 		}
-		if got := strings.Count(c.get("primary", "/destinations"), "GlobalFilter <code>"); got != len(fourFilters)+1 {
+		if got := strings.Count(c.get("primary", "/destinations"), "Noisy"); got != len(fourFilters)+1 {
 			c.t.Errorf("the Destinations page shows the GlobalFilter %d times, want once for each destination", got)
 		}
 	})

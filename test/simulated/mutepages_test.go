@@ -3,7 +3,6 @@ package simulated
 import (
 	"fmt"
 	"html"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -54,24 +53,13 @@ func (w *world) linkTo(page, pattern string) string {
 // submitAct opens the page of an action on the node's machine, and sends its form with these further fields.
 func (w *world) submitAct(node, address string, typed url.Values) (form, result string) {
 	w.t.Helper()
-	read := func(resp *http.Response, err error) string {
-		if err != nil {
-			w.t.Fatal(err)
-		}
-		defer resp.Body.Close()
-		body, err := io.ReadAll(resp.Body)
-		if err != nil {
-			w.t.Fatal(err)
-		}
-		return string(body)
-	}
-	client, origin := w.operator(node).HTTP, "http://"+host(node)+":8085"
-	form = read(client.Get(origin + address))
+	v := visitor{w, w.operator(node).HTTP}
+	form = v.read(v.client.Get(origin(node) + address))
 	for _, field := range hiddenField.FindAllStringSubmatch(form, -1) {
 		typed.Set(field[1], html.UnescapeString(field[2]))
 	}
 	path, _, _ := strings.Cut(address, "?")
-	return mainText(form), mainText(read(client.PostForm(origin+path, typed)))
+	return mainText(form), mainText(v.read(v.client.PostForm(origin(node)+path, typed)))
 }
 
 func (w *world) orderMute(s v1.MuteSelection, length time.Duration, comment string) v1.Mute {
@@ -99,10 +87,10 @@ func TestAnOperatorMutesAndEndsOnAStandbysPages(t *testing.T) {
 		w.awaitDelivered(time.Minute)
 		w.pass(5 * time.Second)
 
-		button := w.linkTo(w.get("secondary", "/alerts"), `/act/mute\?[^"]*sql07`)
-		typed := url.Values{"scope": {"host"}, "for": {"8 hours"}, "comment": {"<i>disk</i> swap"}}
+		button := w.linkTo(w.get("secondary", "/alerts/"+sent), `/act/mute\?[^"]*sql07`)
+		typed := url.Values{"host": {"sql07.contoso.com"}, "for": {"8 hours"}, "comment": {"<i>disk</i> swap"}}
 		form, result := w.submitAct("secondary", button, typed)
-		w.textHas(form, "It matches 1 open alert.", "does not withdraw it or its page", "a rise in severity and its close are still sent")
+		w.textHas(form, "It matches 1 open alert.", "does not withdraw a page")
 		w.textHas(result, "is active until")
 		m := w.status("secondary").Mutes[0]
 		if m.MuteSelection != (v1.MuteSelection{Host: "sql07.contoso.com"}) || m.Until.Sub(m.From) != 8*time.Hour {
@@ -120,8 +108,7 @@ func TestAnOperatorMutesAndEndsOnAStandbysPages(t *testing.T) {
 			}
 		}
 		w.pass(time.Minute)
-		w.textHas(mainText(w.get("secondary", "/history")), "Muted1held back by a mute")
-		found := w.get("secondary", "/alerts?what=muted&open=true")
+		found := w.get("secondary", "/alerts?state=muted")
 		if !strings.Contains(found, strings.ToLower(held)) || strings.Contains(found, strings.ToLower(sent)) {
 			t.Errorf("got %s, want only the muted alert", mainText(found))
 		}
@@ -162,16 +149,14 @@ func TestTheButtonMutesAlertsWithUnusualHostsAndNames(t *testing.T) {
 			alert:  scomtest.Alert{Name: "Slow <b>checkout</b> & `more` + 100%", ObjectDisplayName: "Order Processing"},
 			object: "Order Processing",
 		},
-		"no host":               {alert: scomtest.Alert{Name: "Licence expires"}},
+		"no host":               {alert: scomtest.Alert{Name: "Licence expires"}, host: "unknown"},
 		"a name beyond a title": {alert: scomtest.Alert{Name: strings.Repeat("語", 256), PrincipalName: "web01"}, host: "web01"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, site{settings: quick}, func(w *world) {
-				w.group.Raise(c.alert)
+				id := w.group.Raise(c.alert)
 				w.awaitDelivered(time.Minute)
-				w.pass(5 * time.Second)
-				form, _ := w.submitAct("primary", w.linkTo(w.get("primary", "/alerts"), "/act/mute"), url.Values{"for": {"1 hour"}})
-				w.textHas(form, "It matches 1 open alert.", c.alert.Name)
+				w.textHas(w.pressOnAlert("primary", "/alerts/"+id, "mute"), c.alert.Name, "Muted until")
 				want := v1.MuteSelection{Host: c.host, Alert: c.alert.Name, Object: c.object}
 				if got := w.status("primary").Mutes; len(got) != 1 || got[0].MuteSelection != want {
 					t.Fatalf("got %+v, want %+v", got, want)
@@ -192,26 +177,18 @@ func TestTheButtonMutesOneObjectAndSparesItsNeighbour(t *testing.T) {
 	long := strings.Repeat("語", 300)
 	for what, c := range map[string]struct {
 		muted, neighbour scomtest.Alert
-		offersHost       bool
 	}{
-		"a database":      {object(instance, "TestCopy"), object(instance, "Payroll"), true},
-		"a long name":     {object(instance, long+"1"), object(instance, long+"2"), true},
-		"a switch's port": {object("00-1B-54-C2-10-80", "IF-12"), object("00-1B-54-77-A3-00", "IF-12"), false},
-		"an application":  {object("", "Order Processing"), object("", "Web Shop"), false},
-		"no host":         {object("", "C:"), object("web01.contoso.com", "C:"), false},
+		"a database":      {object(instance, "TestCopy"), object(instance, "Payroll")},
+		"a long name":     {object(instance, long+"1"), object(instance, long+"2")},
+		"a switch's port": {object("00-1B-54-C2-10-80", "IF-12"), object("00-1B-54-77-A3-00", "IF-12")},
+		"an application":  {object("", "Order Processing"), object("", "Web Shop")},
+		"no host":         {object("", "C:"), object("web01.contoso.com", "C:")},
 	} {
 		t.Run(what, func(t *testing.T) {
 			inWorld(t, site{settings: quick}, func(w *world) {
-				w.group.Raise(c.muted)
+				id := w.group.Raise(c.muted)
 				w.awaitDelivered(time.Minute)
-				w.pass(5 * time.Second)
-				button := w.linkTo(w.get("primary", "/alerts"), `/act/mute\?`)
-				form, _ := w.submitAct("primary", button, url.Values{"for": {"1 hour"}})
-				w.textHas(form, "It matches 1 open alert.")
-				if got := strings.Contains(form, "on this host"); got != c.offersHost {
-					t.Errorf("got %s, want a choice of the host: %t", form, c.offersHost)
-				}
-
+				w.pressOnAlert("primary", "/alerts/"+id, "mute")
 				neighbour := strings.ToLower(w.group.Raise(c.neighbour))
 				w.group.Raise(c.muted)
 				w.awaitHeldBack("primary", 1)
@@ -225,7 +202,7 @@ func TestAnOperatorMutesAHealthyServerFromTheMutesPage(t *testing.T) {
 	inWorld(t, site{settings: quick}, func(w *world) {
 		w.raise(1)
 		w.awaitDelivered(time.Minute)
-		button := w.linkTo(w.get("primary", "/mutes"), "/act/new-mute")
+		button := w.linkTo(w.get("primary", "/mutes"), "/act/mute")
 		for host, want := range map[string]string{" ": "give a host", "*": "give a narrower host", "*.*": "give a narrower host"} {
 			_, result := w.submitAct("primary", button, url.Values{"host": {host}, "for": {"1 hour"}})
 			w.textHas(result, "nothing was muted", want)
@@ -313,13 +290,14 @@ func mutedPages(w *world) map[string]string {
 	w.awaitHeldBack("primary", 1)
 	w.pass(5 * time.Second)
 	pages := map[string]string{
-		"alerts": w.get("primary", "/alerts"), "trace": w.get("primary", "/alerts?q="+held), "mutes": w.get("primary", "/mutes"),
+		"alerts": w.get("primary", "/alerts"), "alert": w.get("primary", "/alerts/"+held), "mutes": w.get("primary", "/mutes"),
 		"end": w.get("primary", "/act/end-mute?id="+m.ID), "new": w.get("primary", "/act/new-mute"),
 	}
-	pages["mute"] = w.get("primary", w.linkTo(pages["alerts"], `/act/mute\?[^"]*sql07[^"]*sent=true`))
+	pages["mute"] = w.get("primary", w.linkTo(pages["alert"], `/act/mute\?[^"]*sql07`))
 	w.consoles[0].SetFaults(scomtest.Faults{Status: http.StatusServiceUnavailable})
 	w.await("the status is red", 5*time.Minute, func() bool { return w.status("primary").Verdict.Level == v1.Stopped })
 	pages["overview"] = w.get("primary", "/")
+	w.textHas(pages["overview"], "alarms about outages")
 	return pages
 }
 
@@ -342,11 +320,11 @@ func TestThePagesOf500MutesFitALaptopAndAPhone_Slow(t *testing.T) {
 	t.Cleanup(server.Close)
 	b := browser.New(t)
 	for name, c := range map[string]struct{ selector, want string }{
-		"overview": {".muting li", "alarms about outages"},
+		"overview": {"#headline", "SCOM"},
 		"mutes":    {"#active tbody tr", "alarms about outages"},
-		"alerts":   {".alert-list .mute a", "Mute…"},
-		"trace":    {".alert-list tbody th", "<script>alert(1)</script>"},
-		"mute":     {".scopes :checked + label", "<script>alert(1)</script>"},
+		"alerts":   {".alert-rows .title", "4 alerts"},
+		"alert":    {"h1", "<script>alert(1)</script>"},
+		"mute":     {"label[for=host]", "Host"},
 		"new":      {"label[for=host]", "Host"},
 		"end":      {"main section p", "<script>alert(1)</script>"},
 	} {

@@ -17,15 +17,14 @@ func offline(database string) scomtest.Alert {
 	return scomtest.Alert{Name: "Database is offline", Severity: scomtest.Error, Priority: 1, PrincipalName: "sql07.example.net", ObjectDisplayName: database}
 }
 
-var alertRows = regexp.MustCompile(`<tbody data-key="[^"]*"(?: class="(ended)")?>(?s:.*?)<th scope="row"><a [^>]*>(.*?)</a>`)
+var alertRows = regexp.MustCompile(`<a class="title" href="[^"]*">(.*?)</a>`)
 
-// rowsOf are the titles on an Alerts page, sorted, each with "ended" if it looks so.
+// rowsOf returns the titles on a page of alerts, in their order.
 func (w *world) rowsOf(node, path string) (all []string) {
 	w.t.Helper()
 	for _, m := range alertRows.FindAllStringSubmatch(w.get(node, path), -1) {
-		all = append(all, strings.TrimSpace(m[2]+" "+m[1]))
+		all = append(all, pageTag.ReplaceAllString(m[1], ""))
 	}
-	slices.Sort(all)
 	return all
 }
 
@@ -44,7 +43,7 @@ func TestAlertsAreToldApartAndFoundByTheirObjects(t *testing.T) {
 		w.group.SetState(ids[2], 255, onCall)
 		w.pass(10 * time.Second)
 		const title = "Database is offline on sql07.example.net: "
-		sales, hr, archive := title+"Sales &lt;b&gt;", title+"HR ended", title+"Archive ended"
+		sales, hr := title+"Sales &lt;b&gt;", title+"HR"
 		for _, node := range w.members {
 			for _, text := range []string{"hr", "sql07 HR", title + "HR"} {
 				if got := w.trace(node, text).Alerts; len(got) != 1 || got[0].Alert != ids[1] || got[0].Object != "HR" {
@@ -52,13 +51,13 @@ func TestAlertsAreToldApartAndFoundByTheirObjects(t *testing.T) {
 				}
 			}
 			for path, want := range map[string][]string{
-				"/alerts":                          {archive, hr, sales},
+				"/alerts":                          {sales},
 				"/alerts?open=true":                {sales},
 				"/alerts?open=true&q=hr":           nil,
 				"/alerts?open=true&what=delivered": {sales},
 				"/alerts?what=delivered":           {hr, sales},
 			} {
-				if got := w.rowsOf(node, path); !slices.Equal(got, want) {
+				if got := slices.Sorted(slices.Values(w.rowsOf(node, path))); !slices.Equal(got, want) {
 					t.Errorf("%s on %s: got %q, want %q", path, node, got, want)
 				}
 			}
@@ -83,7 +82,7 @@ func TestAWaitingAlertIsFoundByItsObject(t *testing.T) {
 }
 
 // A pager's incident ends when the alert is resolved, and Moogsoft's only when it is closed.
-func TestTheOverviewCountsTheOpenAlertsOfEachDestination_Slow(t *testing.T) {
+func TestTheRoutingTableCountsTheOpenAlertsOfEachDestination_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	withRecipe(t, printedRecipe(t, "pagerduty"), site{nodes: 3, node: fewHeartbeats()}, func(v *vendorSite) {
 		v.await("the Primary leads", time.Minute, func() bool { return v.leader() == "primary" })
@@ -96,10 +95,10 @@ func TestTheOverviewCountsTheOpenAlertsOfEachDestination_Slow(t *testing.T) {
 		v.group.SetState(ids[1], 254, onCall)
 		v.pass(time.Minute)
 		for _, node := range v.members {
-			page := v.get(node, "/")
-			for _, want := range []string{`<b>2</b> at <a href="/destinations#d-pagerduty">`, `<b>3</b> at <a href="/destinations#d-hook">`} {
+			page := v.get(node, "/destinations")
+			for _, want := range []string{`destination=pagerduty">2<`, `destination=hook">3<`} {
 				if !strings.Contains(page, want) {
-					t.Errorf("the Overview of %s lacks %s: %s", node, want, page)
+					t.Errorf("the table of %s lacks %s: %s", node, want, page)
 				}
 			}
 		}
@@ -123,7 +122,7 @@ func TestTheSkippedAlertsOfAnAddedDestinationAreOnlyCounted_Slow(t *testing.T) {
 				if said := strings.Join(s.Warnings, " ") + s.Verdict.Text; strings.Contains(said, "FirstStart") {
 					t.Errorf("%s: got %q, want nothing about skipped alerts", node, said)
 				}
-				if page := w.get(node, "/destinations"); !strings.Contains(page, "0 sent · 2 skipped") {
+				if page := w.get(node, "/destinations"); !strings.Contains(page, "Skipped: 2 open") {
 					t.Errorf("%s does not count the skipped alerts: %s", node, page)
 				}
 			}

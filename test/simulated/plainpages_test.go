@@ -22,7 +22,7 @@ func TestThePagesOfASingleNodeWithoutMoogsoft(t *testing.T) {
 		for name, wants := range map[string][]string{"inherits": {"shared"}, "all": {"All alerts"}, "own": {"(hidden)@portal", "sql*"}} {
 			_, card, _ := strings.Cut(page, `id="d-`+name+`"`)
 			card, _, _ = strings.Cut(card, "<details")
-			for _, want := range append(wants, "Up to date", "Last alert") {
+			for _, want := range append(wants, "Up to date") {
 				if !strings.Contains(card, want) || strings.Contains(card, "polls") {
 					t.Errorf("%s: got %s, want %q and no counters", name, card, want)
 				}

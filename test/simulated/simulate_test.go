@@ -102,20 +102,20 @@ func (w *world) loseRecord(id string) {
 	})
 }
 
-func TestTheLeaderListsMoreAlertsThanFitBetweenNodes(t *testing.T) {
+func TestEveryNodeListsAllSimulatedAlerts(t *testing.T) {
 	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
 		w.formed() // with five alerts
 		for range 1200 {
 			w.group.Raise(disk("sql07.contoso.com"))
 		}
 		w.awaitDelivered(time.Minute)
-		for node, want := range map[string]int{w.leader(): 1205, "witness": 1000} {
+		for _, node := range []string{w.leader(), "witness"} {
 			s, err := w.operator(node).Simulate(context.Background(), []byte(w.settingsOf(node).Text), v1.SimulateQuery{List: true})
 			if err != nil {
 				t.Fatal(err)
 			}
-			if d := s.Destinations[0]; len(d.Alerts) != want || d.More != 1205-want {
-				t.Errorf("%s: got %d alerts and %d more, want %d of 1205", node, len(d.Alerts), d.More, want)
+			if d := s.Destinations[0]; len(d.Alerts) != 1205 || d.More != 0 {
+				t.Errorf("%s: got %d alerts and %d more, want 1205", node, len(d.Alerts), d.More)
 			}
 		}
 	})

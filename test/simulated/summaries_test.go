@@ -309,14 +309,20 @@ func TestASummarysLinkListsItsAlertsOnEveryNode_Slow(t *testing.T) {
 		v.closeAll(held[:5])
 		v.pass(time.Minute)
 		link := v.incidentTitled(heartbeatName + " on 610 objects").Links[0]
-		_, summaryID, _ := strings.Cut(link, "/alerts?q=")
+		_, summaryID, _ := strings.Cut(link, "/alerts/")
 		for _, node := range v.members {
-			page := v.get(node, "/alerts?q="+summaryID)
-			v.textHas(page, "Held back now: 605", held[5], held[609], heartbeatName+" on srv619.contoso.com: &lt;b&gt;")
-			if strings.Contains(page, held[0]) || strings.Contains(page, "Open in SCOM") || strings.Contains(page, "/act/mute?") {
-				v.t.Errorf("%s lists a closed alert, or treats the summary as one of SCOM's: %s", node, page)
+			page := v.get(node, "/alerts/"+summaryID)
+			v.textHas(mainText(page), "Summary of 605 open alerts", "All 605")
+			if strings.Contains(page, "Open in SCOM") {
+				v.t.Errorf("%s treats the summary as one of SCOM's alerts: %s", node, page)
 			}
-			v.textHas(v.get(node, "/destinations"), "/alerts?q="+summaryID, "holds 605")
+			members := v.linkTo(page, `/alerts\?summary=`)
+			v.textHas(v.get(node, members+"&text=srv619"), held[609], heartbeatName+" on srv619.contoso.com: &lt;b&gt;")
+			closed, _ := v.group.Get(held[0])
+			if got := v.rowsOf(node, members+"&text="+closed.PrincipalName); len(got) > 0 {
+				v.t.Errorf("%s lists the closed alert %q", node, got)
+			}
+			v.textHas(v.get(node, "/destinations"), "/alerts/"+summaryID, "holds 605")
 		}
 		v.traceSays(held[5], "In a summary")
 		v.traceSays(held[5], summaryID)

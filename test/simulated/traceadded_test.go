@@ -27,7 +27,7 @@ func TestTraceDoubtsNothingFromBeforeADestinationExisted_Slow(t *testing.T) {
 			if got := w.trace(node, skipped); !strings.HasSuffix(got.Summary, answer) || !strings.Contains(got.Alerts[0].Do, "--destination hook") {
 				t.Errorf("got %+v", got)
 			}
-			if page := w.get(node, "/alerts?q="+skipped); !strings.Contains(page, "Send now") || !strings.Contains(page, `"col">Moogsoft<`) {
+			if page := w.get(node, "/alerts?q="+skipped); !strings.Contains(page, "Send now") || !strings.Contains(page, "<b>Moogsoft</b>") {
 				t.Errorf("got %s", page)
 			}
 		}
@@ -37,12 +37,8 @@ func TestTraceDoubtsNothingFromBeforeADestinationExisted_Slow(t *testing.T) {
 		w.start("primary")
 		check("primary")
 
-		// The filtered alert counts once for each destination on every page, although it was judged again.
-		for path, want := range map[string]string{"/": `from=1h">2</a>`, "/destinations": `from=1h"><b>2</b>`, "/history": "Filtered out</dt><dd>2<"} {
-			if _, page, _ := strings.Cut(w.get("primary", path), "<main"); !strings.Contains(page, want) || strings.Contains(page, "several leaders") {
-				t.Errorf("%s lacks %s: %s", path, want, page)
-			}
-		}
+		// The filtered alert counts once for each destination, although it was judged again.
+		w.serves("primary", "/history", "Filtered out</dt><dd>2<")
 	})
 }
 

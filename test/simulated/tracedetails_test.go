@@ -25,13 +25,8 @@ func TestAnAlertsDetailsHaveItsDescriptionAndItsLink(t *testing.T) {
 		}
 
 		page := w.get("primary", "/alerts?q="+id)
-		if !strings.Contains(page, "&lt;b&gt;Full&lt;/b&gt;") || !strings.Contains(page, button) || strings.Contains(page, "Show description") {
+		if !strings.Contains(page, "&lt;b&gt;Full&lt;/b&gt;") || !strings.Contains(page, button) {
 			t.Errorf("the search by ID shows:\n%s", page)
-		}
-
-		page = w.get("primary", "/alerts?q=sql07")
-		if !strings.Contains(page, button) || !strings.Contains(page, `href="/alerts?q=`+id+`">Show description</a>`) {
-			t.Errorf("the search by host shows:\n%s", page)
 		}
 	})
 }

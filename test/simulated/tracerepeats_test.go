@@ -218,7 +218,7 @@ func TestTraceOfFailuresThatAWindowDrops_Slow(t *testing.T) {
 		v.pass(8 * time.Minute)
 		v.expectTrace(paged, v1.WordDelivered, "The mute ended at TT. The rule's next failure")
 		v.expectTrace(rule, "Dropped by mute", "It was held back by the weekly mute `window-1`", "when the rule fails again")
-		v.serves("primary", "/alerts", "Dropped by mute")
+		v.serves("primary", "/alerts/"+rule, "Dropped by mute")
 		var history v1.History
 		if err := json.Unmarshal([]byte(v.get("primary", "/api/v1/history")), &history); err != nil {
 			v.t.Fatal(err)

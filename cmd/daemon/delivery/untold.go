@@ -369,6 +369,11 @@ func (w *untoldWatcher) confirm(ctx context.Context, all *mirror.Mirror, pagers 
 // publish stores the result of a check. isConclusive is whether that has had all the facts.
 func (w *untoldWatcher) publish(isConclusive bool) {
 	untold := health.Untold{GrewAt: w.grewAt}
+	for id, s := range w.suspects {
+		if s.isConfirmed || s.isDue(s.dueAt) {
+			untold.Suspects = append(untold.Suspects, id)
+		}
+	}
 	due := w.due()
 	for _, id := range due {
 		s := w.suspects[id]

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"scomconnector/cluster"
@@ -132,6 +133,10 @@ func (o outbox) Waiting(limit int) []writeback.Request {
 // Changed returns a channel that is signalled when there may be new requests.
 func (o outbox) Changed() <-chan struct{} { return o.changed }
 
+// PageRequestPrefix begins the ID of a close request that somebody has made on an alert's page. No other
+// ID can begin with it, since it is not a hex digit.
+const PageRequestPrefix = "p"
+
 func toWritebackRequest(r state.CloseRequest) writeback.Request {
 	return writeback.Request{
 		ID:           r.ID,
@@ -144,6 +149,7 @@ func toWritebackRequest(r state.CloseRequest) writeback.Request {
 		InDoubt:      r.InDoubt,
 		SeenModified: r.SeenModified,
 		Conditional:  syncback.IsRequestID(r.ID),
+		IsNews:       strings.HasPrefix(r.ID, PageRequestPrefix),
 	}
 }
 

@@ -2,7 +2,6 @@ package health
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	v1 "scomconnector/api/v1"
@@ -114,11 +113,6 @@ func routinelyQueued(p pipeline.Status) int {
 		return 0
 	}
 	return p.Undelivered
-}
-
-// skippedWarning reports how many open alerts FirstStart has skipped, and how to send them.
-func skippedWarning(p pipeline.Status) string {
-	return wording.Skipped.Fill(wording.Facts{Subject: strings.TrimPrefix(p.Name, p.Stream+"/"), Count: p.Skipped})
 }
 
 // withheldText describes the alerts that pass the Filter but that the settings keep from a

@@ -17,6 +17,7 @@ const untoldAlarmKind = "nobody-told"
 
 // Untold describes the open Critical alerts that no pager has. The zero value says nothing.
 type Untold struct {
+	Suspects      []alert.ID // the untold alerts, also those that are not reported yet
 	Count         int
 	Titles        []string  // of the newest few
 	RejectedBy    []string  // the pipelines that have rejected any of them

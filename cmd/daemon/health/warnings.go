@@ -40,9 +40,6 @@ func (in *Snapshot) warnings() []string {
 				out = append(out, warning)
 			}
 		}
-		if p.statusToEvaluate().Skipped > 0 {
-			out = append(out, skippedWarning(p.Status))
-		}
 	}
 
 	for _, s := range in.SyncBacks {

@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -20,8 +19,7 @@ type AlertLookup interface {
 	Lookup(ctx context.Context, id alert.ID) explain.LookupResult
 }
 
-// Actions implements api.Actions, the requests that need the leader's pipelines. The node that
-// receives a request usually forwards it, and the leader's Actions handles the call. It is safe for
+// Actions implements api.Actions, the requests that need the leader's pipelines. It is safe for
 // concurrent use.
 type Actions struct {
 	Cluster
@@ -33,15 +31,9 @@ type Actions struct {
 	alerts   AlertLookup
 	status   func() v1.Status
 
-	resends       jobs[resendResponse]
-	simulations   jobs[simulateResponse]
-	isSimulating  atomic.Bool // only one simulation runs at a time
-	manualRetries jobs[tryResponse]
-	settingsTests jobs[testResponse]
-
-	muteLock    chan struct{} // held while a mute is checked and stored
-	previews    jobs[muteResponse]
-	previewLock chan struct{} // held while a preview reads SCOM
+	isSimulating atomic.Bool   // only one simulation runs at a time
+	muteLock     chan struct{} // held while a mute is checked and stored
+	previewLock  chan struct{} // held while a preview reads SCOM
 
 	mu          sync.Mutex // guards lastRetryAt
 	lastRetryAt time.Time  // time of the last manual retry
@@ -54,20 +46,6 @@ func NewActions(c Cluster, delivery Delivery, alerts AlertLookup, status func() 
 		muteLock: make(chan struct{}, 1), previewLock: make(chan struct{}, 1),
 	}
 
-	muteCall.Serve(c.Peers, a.muteHandler(a.addMute))
-	listMuteCall.Serve(c.Peers, a.muteHandler(a.addMute))
-	endMuteCall.Serve(c.Peers, a.muteHandler(a.endMute))
-	extendMuteCall.Serve(c.Peers, a.muteHandler(a.extendMute))
-	previewMuteCall.Serve(c.Peers, a.servePreviewMute)
-	previewListMuteCall.Serve(c.Peers, a.servePreviewMute)
-	computersCall.Serve(c.Peers, a.serveComputers)
-	resendCall.Serve(c.Peers, a.serveResend)
-	tryCall.Serve(c.Peers, a.serveTry)
-	simulateCall.Serve(c.Peers, a.serveSimulate)
-	testCall.Serve(c.Peers, a.serveTest)
-	sendOpenCall.Serve(c.Peers, a.serveSendOpen)
-	notesCall.Serve(c.Peers, c.serveNotes)
-	movesCall.Serve(c.Peers, c.serveMoves)
 	checkSettingsCall.Serve(c.Peers, c.serveCheckSettings)
 	publicKeyCall.Serve(c.Peers, c.servePublicKey)
 	hasSecretCall.Serve(c.Peers, c.serveHasSecret)
@@ -75,13 +53,13 @@ func NewActions(c Cluster, delivery Delivery, alerts AlertLookup, status func() 
 }
 
 // ConfirmVanished implements api.Actions. It confirms that the alerts which SCOM has stopped
-// returning may be closed, and works only on the leader. The confirmation is not replicated, so a
+// returning may be closed. The confirmation is not replicated, so a
 // new leader needs a new one for the alerts that are not closed yet.
 func (a *Actions) ConfirmVanished(ctx context.Context) (v1.Vanished, error) {
 	running, done := a.delivery.AcquirePipelines()
 	defer done()
 	if len(running) == 0 {
-		return v1.Vanished{}, fmt.Errorf("%w; %s is the leader", api.ErrNotLeader, cmp.Or(a.View().Leader, "nobody"))
+		return v1.Vanished{}, api.AskAgain(fmt.Errorf("%w: no node is polling SCOM at the moment", api.ErrStalled))
 	}
 
 	skipped, wasRestored, err := a.delivery.ConfirmRestore(ctx)

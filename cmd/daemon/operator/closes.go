@@ -14,6 +14,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/delivery"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
@@ -50,7 +51,7 @@ func (c Closes) Submit(ctx context.Context, req api.CloseRequest) (string, error
 
 	// An alert that was sent belongs to this connector, whatever group the request names. It keeps
 	// its old signature when ManagementGroup changes.
-	if !c.everSent(id) {
+	if !req.IsFromPage && !c.everSent(id) {
 		if err := c.checkUnsent(req, cfg); err != nil {
 			return "", err
 		}
@@ -70,6 +71,10 @@ func (c Closes) Submit(ctx context.Context, req api.CloseRequest) (string, error
 			At:             time.Now().UTC(),
 		},
 		MaxEntries: cfg.OutboxMaxEntries, MaxBytes: cfg.OutboxMaxMB << 20,
+	}
+	if req.IsFromPage {
+		op.Request.ID = delivery.PageRequestPrefix + op.Request.ID[len(delivery.PageRequestPrefix):]
+		op.Request.From = c.author(ctx, req.From)
 	}
 	for {
 		res, err := c.Propose(ctx, op)

@@ -11,7 +11,6 @@ import (
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
-	"scomconnector/cluster/rpc"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/retry"
@@ -25,92 +24,47 @@ const (
 	minTryInterval = 5 * time.Second
 	// tryPollInterval is how often the leader checks whether a retry has finished.
 	tryPollInterval = 50 * time.Millisecond
-	// tryStartTimeout is how long the leader may take to start the retry. It allows for an
-	// election.
-	tryStartTimeout = 5 * time.Second
 )
 
-const tryCall rpc.Call[jobRequest, tryResponse] = "try"
-
-// tryResponse is the state of a manual retry. Fault is one of the codes in jobs.go.
+// tryResponse is the outcome of a manual retry at one pipeline.
 type tryResponse struct {
-	Pending bool   `json:"pending,omitempty"`
-	Works   bool   `json:"works,omitempty"`
-	Text    string `json:"text,omitempty"`
-	Fault   string `json:"fault,omitempty"`
+	Works      bool
+	Text       string
+	isTermOver bool
 }
 
 // Try implements api.Actions. The leader ends its backoff, and retries SCOM or the destinations at
 // once.
 func (a *Actions) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) {
-	req := jobRequest{ID: newID(), What: o.What, Unlocked: o.Unlocked, Destination: o.Destination}
-	start := time.Now()
-	begun := false
-	for {
-		resp, err := tryCall.RequestFromLeader(ctx, a.Peers, req)
-		switch {
-		case err != nil || resp.Fault == faultNoPipeline || resp.Fault == faultTermOver:
-			reason := cmp.Or(resp.Text, "the leader does not respond")
-			if err != nil {
-				reason = err.Error()
-			}
-			failedToStart := time.Since(start) >= tryStartTimeout && !begun
-			if failedToStart || time.Since(start) >= tryTimeout {
-				return v1.Tried{}, fmt.Errorf("%w: %s", api.ErrRetryNotRun, reason)
-			}
-		case resp.Fault == faultTooSoon:
-			return v1.Tried{}, api.ErrRetryTooSoon
-		case resp.Fault == faultLogOn:
-			return v1.Tried{}, fmt.Errorf("%w: %s", api.ErrLogonRejected, resp.Text)
-		case !resp.Pending:
-			return v1.Tried{Works: resp.Works, Text: resp.Text}, nil
-		}
-		begun = begun || resp.Pending
-		if !retry.Sleep(ctx, jobPollInterval) {
-			return v1.Tried{}, fmt.Errorf("%w: %w", api.ErrRetryNotRun, ctx.Err())
-		}
+	status := a.status()
+	if next, isPaused := o.PausedLogon(status.NextTries); isPaused && !o.Unlocked {
+		return v1.Tried{}, fmt.Errorf("%w: %s", api.ErrLogonRejected, api.PausedLogonText(next))
 	}
-}
-
-// serveTry starts or polls a manual retry.
-func (a *Actions) serveTry(_ context.Context, req jobRequest) (tryResponse, error) {
-	resp, pending := a.manualRetries.startOrPoll(req.ID, tryTimeout, func() (func(context.Context) tryResponse, tryResponse) {
-		return a.beginTry(req)
-	})
-	resp.Pending = pending
-	return resp, nil
-}
-
-// beginTry returns the function that runs the retry, or nil and the reason for rejecting it.
-func (a *Actions) beginTry(req jobRequest) (run func(context.Context) tryResponse, rejection tryResponse) {
-	order := v1.TryOrder{What: req.What, Destination: req.Destination}
-	if next, isPaused := order.PausedLogon(a.status().NextTries); isPaused && !req.Unlocked {
-		return nil, tryResponse{Fault: faultLogOn, Text: api.PausedLogonText(next)}
-	}
-
 	running, done := a.delivery.AcquirePipelines()
+	defer done()
 	if len(running) == 0 {
-		done()
-		return nil, tryResponse{Fault: faultNoPipeline, Text: a.Node.NodeID + " is the leader, but is not delivering yet"}
+		return v1.Tried{}, api.AskAgain(fmt.Errorf("%w: no node is delivering at the moment", api.ErrRetryNotRun))
 	}
-	if !a.reserveRetry() {
-		done()
-		return nil, tryResponse{Fault: faultTooSoon}
+	if !a.reserveRetry() && !api.IsRepeat(ctx) {
+		return v1.Tried{}, api.ErrRetryTooSoon
 	}
 
-	return func(ctx context.Context) tryResponse {
-		defer done()
-		if req.What == v1.TrySCOM {
-			a.delivery.TrySCOM(req.Unlocked)
+	if o.What == v1.TrySCOM {
+		a.delivery.TrySCOM(o.Unlocked)
+	}
+	for _, d := range status.Destinations {
+		isSelected := o.Destination == "" || o.Destination == d.Name
+		if o.What == v1.TryLAM && isSelected {
+			a.delivery.TryDestination(d.Name, o.Unlocked)
 		}
-		for _, d := range a.status().Destinations {
-			isSelected := req.Destination == "" || req.Destination == d.Name
-			if req.What == v1.TryLAM && isSelected {
-				a.delivery.TryDestination(d.Name, req.Unlocked)
-			}
-		}
-		return tryAll(ctx, req, running)
-	}, tryResponse{}
+	}
+	ctx, cancel := context.WithTimeout(ctx, tryTimeout)
+	defer cancel()
+	result := tryAll(ctx, o, running)
+	if result.isTermOver {
+		return v1.Tried{}, fmt.Errorf("%w: the leader has changed", api.ErrUnknownOutcome)
+	}
+	return v1.Tried{Works: result.Works, Text: result.Text}, nil
 }
 
 // reserveRetry records a manual retry, or returns false if the last one was within minTryInterval.
@@ -125,7 +79,7 @@ func (a *Actions) reserveRetry() bool {
 }
 
 // tryAll retries the failing servers of the pipelines concurrently, and combines the outcomes.
-func tryAll(ctx context.Context, req jobRequest, running []*pipeline.Pipeline) tryResponse {
+func tryAll(ctx context.Context, req v1.TryOrder, running []*pipeline.Pipeline) tryResponse {
 	tryOne := tryDestination
 	idleText := "All destinations accept events: there is nothing to retry."
 	if req.Destination != "" {
@@ -149,7 +103,7 @@ func tryAll(ctx context.Context, req jobRequest, running []*pipeline.Pipeline) t
 	out := tryResponse{Works: true}
 	var texts []string
 	for _, a := range all {
-		if a.Fault != "" {
+		if a.isTermOver {
 			return a
 		}
 		if a.Text != "" && !slices.Contains(texts, a.Text) {
@@ -221,7 +175,7 @@ func awaitTry(ctx context.Context, p *pipeline.Pipeline, evaluate func(pipeline.
 	for {
 		s := p.Status()
 		if s.Phase == pipeline.PhaseStopped {
-			return tryResponse{Fault: faultTermOver, Text: "the leader has changed"}
+			return tryResponse{isTermOver: true}
 		}
 		if a, ended := evaluate(s); ended || !retry.Sleep(ctx, tryPollInterval) {
 			return a

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/mute"
 	"scomconnector/poller/kit/human"
@@ -23,45 +25,89 @@ const (
 	maxMuteAuthorBytes = 200
 )
 
-// Mute implements api.Actions. The leader does the work, since its clock ends the mute.
+// Mute implements api.Actions. It runs on the leader, whose clock ends the mute. The mute's ID is that of
+// the request, so that a repeat adds no second mute.
 func (a *Actions) Mute(ctx context.Context, o v1.MuteOrder, by string) (v1.Mute, error) {
-	if err := checkMuteTexts(o); err != nil { // check here, because JSON would replace invalid UTF-8
-		return v1.Mute{}, err
-	}
-	// The author is displayed on other nodes too.
-	by = strings.Replace(by, api.LocalOperator, "somebody on "+a.Node.NodeID, 1)
-	req := muteRequest{ID: newID()[:muteIDLength], Request: o, By: human.Clip(v1.OneLine(by), maxMuteAuthorBytes)}
-	return a.changeMute(ctx, muteCall, req)
+	id := cmp.Or(api.RequestID(ctx), newID())
+	by = human.Clip(v1.OneLine(a.author(ctx, by)), maxMuteAuthorBytes)
+	return a.changeMute(ctx, stillSends, func(now time.Time) (v1.Mute, error) {
+		return a.addMute(ctx, id[:min(len(id), muteIDLength)], o, by, now)
+	})
 }
 
 // EndMute implements api.Actions.
 func (a *Actions) EndMute(ctx context.Context, id, _ string) (v1.Mute, error) {
-	return a.changeMute(ctx, endMuteCall, muteRequest{ID: id})
+	return a.changeMute(ctx, "keeps the mute", func(now time.Time) (v1.Mute, error) { return a.endMute(ctx, id, now) })
 }
 
 // ExtendMute implements api.Actions.
 func (a *Actions) ExtendMute(ctx context.Context, id string, until time.Time) (v1.Mute, error) {
-	return a.changeMute(ctx, extendMuteCall, muteRequest{ID: id, Request: v1.MuteOrder{Until: until}})
+	return a.changeMute(ctx, stillSends, func(now time.Time) (v1.Mute, error) { return a.extendMute(ctx, id, until, now) })
 }
 
-func (a *Actions) addMute(ctx context.Context, req muteRequest, now time.Time) (v1.Mute, error) {
-	if known, found := a.State.Mute(req.ID); found {
-		if !sameAuthor(known, req.By, req.Request.Comment) {
+const stillSends = "sends what is muted here"
+
+// changeMute runs one change at a time. missedEffect says what a node does that has missed the change.
+func (a *Actions) changeMute(ctx context.Context, missedEffect string, change func(now time.Time) (v1.Mute, error)) (v1.Mute, error) {
+	if err := a.checkMayMute(ctx); err != nil {
+		return v1.Mute{}, err
+	}
+	select {
+	case a.muteLock <- struct{}{}:
+		defer func() { <-a.muteLock }()
+	case <-ctx.Done():
+		return v1.Mute{}, ctx.Err()
+	}
+	m, err := change(muteClock())
+	if unreachable := a.mayLeadAlone(); err == nil && len(unreachable) > 0 {
+		m.Warning = fmt.Sprintf("not received by %s, which is unreachable: if it leads too, it %s until the nodes are in contact again",
+			human.List(unreachable, "and"), missedEffect)
+	}
+	return m, err
+}
+
+func (a *Actions) checkMayMute(ctx context.Context) error {
+	switch {
+	case a.isFromWitness(ctx):
+		return api.ErrWitnessMute
+	case !a.View().Leading:
+		return api.AskAgain(api.ErrNoLeader)
+	}
+	return nil
+}
+
+func muteClock() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }
+
+// mayLeadAlone returns the unreachable members that may be leading on their own. That is impossible with
+// etcd, and for a voter, because a change has just reached a quorum without it.
+func (a *Actions) mayLeadAlone() (nodes []string) {
+	for _, m := range a.View().Members {
+		isApart := m.Role != cluster.Witness && m.Retired == "" && !m.IsCandidate()
+		if a.Node.Coordination != "etcd" && isApart && m.NodeID != a.Node.NodeID && !m.InContact() {
+			nodes = append(nodes, m.NodeID)
+		}
+	}
+	return nodes
+}
+
+func (a *Actions) addMute(ctx context.Context, id string, o v1.MuteOrder, by string, now time.Time) (v1.Mute, error) {
+	if known, found := a.State.Mute(id); found {
+		if !sameAuthor(known, by, o.Comment) {
 			return v1.Mute{}, fmt.Errorf("%w: its random ID is taken: try again", api.ErrInvalidMute)
 		}
 		return a.listedMute(known, now), nil // a repeated call whose response was lost
 	}
 
-	m, err := a.plannedMute(req.Request, now)
+	m, err := a.plannedMute(o, now)
 	if err != nil {
 		return v1.Mute{}, err
 	}
-	m.ID = req.ID
-	m.By = req.By
+	m.ID = id
+	m.By = by
 
 	stored := a.State.Mutes()
 	if i := slices.IndexFunc(stored, func(earlier state.Mute) bool {
-		return isRepeat(m, earlier, req.Request, now)
+		return isRepeat(m, earlier, o, now)
 	}); i >= 0 {
 		return a.listedMute(stored[i], now), nil
 	}
@@ -92,10 +138,10 @@ func (a *Actions) plannedMute(o v1.MuteOrder, now time.Time) (state.Mute, error)
 	return m, nil
 }
 
-func (a *Actions) endMute(ctx context.Context, req muteRequest, now time.Time) (v1.Mute, error) {
-	m, found := a.State.Mute(req.ID)
+func (a *Actions) endMute(ctx context.Context, id string, now time.Time) (v1.Mute, error) {
+	m, found := a.State.Mute(id)
 	if !found {
-		return v1.Mute{}, a.unknownMuteError(req.ID, now)
+		return v1.Mute{}, a.unknownMuteError(id, now)
 	}
 	shown := a.listedMute(m, now) // while it still has its count
 	if !now.Before(m.Until) {
@@ -109,12 +155,12 @@ func (a *Actions) endMute(ctx context.Context, req muteRequest, now time.Time) (
 }
 
 // extendMute keeps the mute's ID, so that a script that has set the mute can still end it.
-func (a *Actions) extendMute(ctx context.Context, req muteRequest, now time.Time) (v1.Mute, error) {
-	m, found := a.State.Mute(req.ID)
+func (a *Actions) extendMute(ctx context.Context, id string, until, now time.Time) (v1.Mute, error) {
+	m, found := a.State.Mute(id)
 	if !found {
-		return v1.Mute{}, a.unknownMuteError(req.ID, now)
+		return v1.Mute{}, a.unknownMuteError(id, now)
 	}
-	until := req.Request.Until.UTC().Truncate(time.Millisecond)
+	until = until.UTC().Truncate(time.Millisecond)
 	if err := checkExtension(m, until, now); err != nil {
 		return v1.Mute{}, err
 	}

@@ -21,16 +21,12 @@ import (
 	"scomconnector/poller/kit/lists"
 )
 
-// mutePair is a leader, primary, and a standby that share one state.
-type mutePair struct {
+// muteLeader is a leader without a cluster.
+type muteLeader struct {
 	cluster.Coordinator
 	t       *testing.T
 	state   *state.State
-	leader  *rpc.Peers
-	standby *Actions
-
-	lostAnswers int   // so many answers of the leader do not arrive
-	refusal     error // of each proposal
+	actions *Actions
 }
 
 var pairMembers = []cluster.Member{{NodeID: "primary", Role: cluster.Primary}, {NodeID: "secondary", Role: cluster.Secondary}}
@@ -40,25 +36,24 @@ type noPipelines struct{ Delivery }
 
 func (noPipelines) MutedCounts() map[string]int { return map[string]int{} }
 
-func inMutePair(t *testing.T, test func(t *testing.T, p *mutePair)) {
+func onMuteLeader(t *testing.T, test func(t *testing.T, p *muteLeader)) {
 	synctest.Test(t, func(t *testing.T) {
-		p := &mutePair{t: t, state: state.New()}
+		p := &muteLeader{t: t, state: state.New()}
 		p.commit(state.TermStart{Node: "primary", ClusterID: "c", At: time.Now()})
 		p.commit(state.SetConfig{Text: []byte(twoDestinations), Author: "ann", At: time.Now()})
-		p.leader = p.node("primary").Peers
-		p.standby = p.node("secondary")
+		p.actions = p.node("primary")
 		test(t, p)
 	})
 }
 
-func (p *mutePair) node(id string) *Actions {
+func (p *muteLeader) node(id string) *Actions {
 	inUse := settings.NewCurrent(p.state, p.t.TempDir(), func(*settings.Cluster) {})
 	node := &settings.Node{NodeID: id, Members: pairMembers}
-	c := Cluster{Coordinator: p, Node: node, State: p.state, CurrentSettings: inUse, Mutes: mute.NewStore(p.state, inUse), Peers: rpc.New(p, id, "test")}
+	c := Cluster{Coordinator: p, Node: node, State: p.state, CurrentSettings: inUse, Mutes: mute.NewStore(p.state, inUse), Peers: rpc.New(nil, id, "test")}
 	return NewActions(c, noPipelines{}, nil, nil)
 }
 
-func (p *mutePair) commit(op state.Op) state.Result {
+func (p *muteLeader) commit(op state.Op) state.Result {
 	p.t.Helper()
 	data, err := state.Encode(state.Command{Token: state.Token{Epoch: state.Epoch{Number: 1, Node: "primary"}, Term: 1}, Op: op})
 	if err != nil {
@@ -71,33 +66,21 @@ func (p *mutePair) commit(op state.Op) state.Result {
 	return res
 }
 
-func (p *mutePair) Propose(_ context.Context, op state.Op) (state.Result, error) {
-	if p.refusal != nil {
-		return state.Result{}, p.refusal
-	}
+func (p *muteLeader) Propose(_ context.Context, op state.Op) (state.Result, error) {
 	return p.commit(op), nil
 }
 
-func (p *mutePair) View() cluster.View {
+func (p *muteLeader) View() cluster.View {
 	return cluster.View{Leader: "primary", Leading: true, Members: []cluster.MemberView{{Member: pairMembers[0]}}}
 }
 
-func (p *mutePair) Request(ctx context.Context, _ string, request []byte) ([]byte, error) {
-	answer, err := p.leader.Handle(ctx, "secondary", request)
-	if p.lostAnswers > 0 {
-		p.lostAnswers--
-		return nil, errors.New("the connection broke")
-	}
-	return answer, err
-}
-
-func (p *mutePair) mute(o v1.MuteOrder) (v1.Mute, error) {
+func (p *muteLeader) mute(o v1.MuteOrder) (v1.Mute, error) {
 	ctx, cancel := context.WithTimeout(p.t.Context(), 10*time.Second)
 	defer cancel()
-	return p.standby.Mute(ctx, o, "ann")
+	return p.actions.Mute(ctx, o, "ann")
 }
 
-func (p *mutePair) mustMute(o v1.MuteOrder) v1.Mute {
+func (p *muteLeader) mustMute(o v1.MuteOrder) v1.Mute {
 	p.t.Helper()
 	m, err := p.mute(o)
 	if err != nil {
@@ -110,37 +93,8 @@ func muteOfHost(host string, length time.Duration) v1.MuteOrder {
 	return v1.MuteOrder{MuteSelection: v1.MuteSelection{Host: host}, Seconds: int64(length / time.Second)}
 }
 
-func TestALostAnswerAddsNoSecondMute(t *testing.T) {
-	inMutePair(t, func(t *testing.T, p *mutePair) {
-		p.lostAnswers = 30 // for longer than a repeat of so short a mute is tolerated
-		m := p.mustMute(muteOfHost("web01", 10*time.Second))
-		if all := p.state.Mutes(); len(all) != 1 || all[0].ID != m.ID {
-			t.Errorf("got %+v, want only %s", all, m.ID)
-		}
-		p.lostAnswers = 1
-		if ended, err := p.standby.EndMute(t.Context(), m.ID, "ann"); err != nil || ended.Active {
-			t.Errorf("got %+v, %v; want it ended", ended, err)
-		}
-	})
-}
-
-func TestARepeatedOrderAddsNoSecondMute(t *testing.T) {
-	inMutePair(t, func(t *testing.T, p *mutePair) {
-		order := muteOfHost("web01", 8*time.Hour)
-		p.lostAnswers = 1000
-		if _, err := p.mute(order); !errors.Is(err, api.ErrUnknownOutcome) {
-			t.Fatalf("got %v, want an unknown outcome", err)
-		}
-		p.lostAnswers = 0
-		p.mustMute(order)
-		if all := p.state.Mutes(); len(all) != 1 {
-			t.Errorf("got %+v, want one mute", all)
-		}
-	})
-}
-
 func TestAnOrderThatIsNoRepeatAddsAMute(t *testing.T) {
-	inMutePair(t, func(t *testing.T, p *mutePair) {
+	onMuteLeader(t, func(t *testing.T, p *muteLeader) {
 		order := muteOfHost("web01", time.Minute)
 		first := p.mustMute(order)
 		<-time.After(30 * time.Second)
@@ -148,7 +102,7 @@ func TestAnOrderThatIsNoRepeatAddsAMute(t *testing.T) {
 		if got := extended.Until.Sub(first.Until); got != 30*time.Second {
 			t.Errorf("the second mute ends %v later, want 30 s", got)
 		}
-		if _, err := p.standby.EndMute(t.Context(), extended.ID, "ann"); err != nil {
+		if _, err := p.actions.EndMute(t.Context(), extended.ID, "ann"); err != nil {
 			t.Fatal(err)
 		}
 		if again := p.mustMute(order); again.ID == extended.ID || !again.Active {
@@ -158,7 +112,7 @@ func TestAnOrderThatIsNoRepeatAddsAMute(t *testing.T) {
 }
 
 func TestTheMutesThatHaveNotEndedAreLimited(t *testing.T) {
-	inMutePair(t, func(t *testing.T, p *mutePair) {
+	onMuteLeader(t, func(t *testing.T, p *muteLeader) {
 		for i := range mute.MaxActive {
 			p.commit(state.SetMute{Mute: state.Mute{ID: fmt.Sprint("m", i), Host: "web01", From: time.Now(), Until: time.Now().Add(time.Hour)}})
 		}
@@ -179,7 +133,7 @@ func TestTheMutesThatHaveNotEndedAreLimited(t *testing.T) {
 }
 
 func TestTheOldestEndedMutesMakeRoomForNewHosts(t *testing.T) {
-	inMutePair(t, func(t *testing.T, p *mutePair) {
+	onMuteLeader(t, func(t *testing.T, p *muteLeader) {
 		long := v1.MuteOrder{Hosts: hostname.NewList(numberedHosts("sql%d", hostname.MaxListed)...), Seconds: 86400}
 		want := []string{p.mustMute(long).ID}
 		for range 20 {
@@ -204,7 +158,7 @@ func extendedOrders() []v1.MuteOrder {
 }
 
 func TestAnOrderWithAnotherObjectOrEndIsNoRepeat(t *testing.T) {
-	inMutePair(t, func(t *testing.T, p *mutePair) {
+	onMuteLeader(t, func(t *testing.T, p *muteLeader) {
 		p.mustMute(muteOfHost("sql07", time.Hour))
 		for _, order := range extendedOrders() {
 			m := p.mustMute(order)
@@ -226,7 +180,7 @@ func muteOfList(hosts ...string) v1.MuteOrder {
 }
 
 func TestTheListsOfAllMutesHaveALimit(t *testing.T) {
-	inMutePair(t, func(t *testing.T, p *mutePair) {
+	onMuteLeader(t, func(t *testing.T, p *muteLeader) {
 		var last v1.Mute
 		for i := range mute.MaxHosts / hostname.MaxListed {
 			last = p.mustMute(muteOfList(numberedHosts(fmt.Sprint("wave", i, "-%d"), hostname.MaxListed)...))
@@ -235,7 +189,7 @@ func TestTheListsOfAllMutesHaveALimit(t *testing.T) {
 			t.Errorf("got %v, want a refusal at the limit", err)
 		}
 
-		if _, err := p.standby.EndMute(t.Context(), last.ID, "ann"); err != nil {
+		if _, err := p.actions.EndMute(t.Context(), last.ID, "ann"); err != nil {
 			t.Fatal(err)
 		}
 		p.mustMute(muteOfList("web01", "web02"))
@@ -243,11 +197,11 @@ func TestTheListsOfAllMutesHaveALimit(t *testing.T) {
 }
 
 func TestAMuteIsExtendedOnceAndOnlyWhileItLasts(t *testing.T) {
-	inMutePair(t, func(t *testing.T, p *mutePair) {
+	onMuteLeader(t, func(t *testing.T, p *muteLeader) {
 		m := p.mustMute(muteOfHost("web01", time.Hour))
 		refused := func(until time.Time, want string) {
 			t.Helper()
-			_, err := p.standby.ExtendMute(t.Context(), m.ID, until)
+			_, err := p.actions.ExtendMute(t.Context(), m.ID, until)
 			if !errors.Is(err, api.ErrNotExtended) || !strings.Contains(err.Error(), want) {
 				t.Errorf("got %v, want %q", err, want)
 			}
@@ -255,16 +209,17 @@ func TestAMuteIsExtendedOnceAndOnlyWhileItLasts(t *testing.T) {
 		refused(m.Until.Add(-time.Second), "before its present end")
 		refused(m.From.Add(mute.MaxDuration+time.Minute), "more than 30 days")
 
-		p.lostAnswers = 1
 		until := m.Until.Add(time.Hour)
-		if got, err := p.standby.ExtendMute(t.Context(), m.ID, until); err != nil || !got.Until.Equal(until) {
-			t.Fatalf("got %+v and the error %v, want the end %s", got, err, until)
+		for range 2 {
+			if got, err := p.actions.ExtendMute(t.Context(), m.ID, until); err != nil || !got.Until.Equal(until) {
+				t.Fatalf("got %+v and the error %v, want the end %s", got, err, until)
+			}
 		}
 		if all := p.state.Mutes(); len(all) != 1 || all[0].Revision != 1 {
 			t.Errorf("got %+v, want one mute that was extended once", all)
 		}
 
-		if _, err := p.standby.EndMute(t.Context(), m.ID, "ann"); err != nil {
+		if _, err := p.actions.EndMute(t.Context(), m.ID, "ann"); err != nil {
 			t.Fatal(err)
 		}
 		refused(until.Add(time.Hour), "it has ended")

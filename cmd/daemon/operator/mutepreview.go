@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"scomconnector/api"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/delivery"
 	"scomconnector/cmd/daemon/mute"
@@ -27,54 +26,47 @@ import (
 const (
 	// previewReadTimeout is short, because mutes are often needed while SCOM is being patched.
 	previewReadTimeout = 8 * time.Second
-	// previewTimeout allows for an election, after which the next leader reads again.
-	previewTimeout   = 20 * time.Second
-	previewLookback  = 24 * time.Hour
-	maxPreviewListed = 10
+	previewLookback    = 24 * time.Hour
+	maxPreviewListed   = 10
 	// maxPreviewCounted limits the IDs that are kept to detect alerts that SCOM returns twice.
 	maxPreviewCounted = 100_000
 )
 
 // PreviewMute implements api.Actions.
 func (a *Actions) PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePreview, error) {
-	if err := checkMuteTexts(o); err != nil { // check here, because JSON would replace invalid UTF-8
+	if err := a.checkMayMute(ctx); err != nil {
 		return v1.MutePreview{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, previewTimeout)
-	defer cancel()
-	resp, err := a.callLeaderForMute(ctx, previewMuteCall, muteRequest{ID: newID(), Request: o})
+	now := muteClock()
+	m, err := a.plannedMute(o, now)
+	if err == nil {
+		err = checkMuteCapacity(a.State.Mutes(), m, now)
+	}
 	if err != nil {
 		return v1.MutePreview{}, err
 	}
-	return *resp.Preview, nil
+	ctx, cancel := context.WithTimeout(ctx, previewReadTimeout)
+	defer cancel()
+	return *a.runPreview(ctx, apiMute(m, now), now), nil
 }
 
-// servePreviewMute starts or polls a preview.
-func (a *Actions) servePreviewMute(ctx context.Context, req muteRequest) (muteResponse, error) {
-	if a.calledByWitness(ctx) {
-		return muteRejectionResponse(api.ErrWitnessMute), nil
+// Computers implements api.Actions.
+func (a *Actions) Computers(ctx context.Context) []string {
+	if a.checkMayMute(ctx) != nil { // the mute that follows reports that
+		return nil
 	}
-	if !a.View().Leading {
-		return muteResponse{}, nil
-	}
-	resp, _ := a.previews.startOrPoll(req.ID, previewReadTimeout, func() (func(context.Context) muteResponse, muteResponse) {
-		now := muteClock()
-		m, err := a.plannedMute(req.Request, now)
-		if err == nil {
-			err = checkMuteCapacity(a.State.Mutes(), m, now)
-		}
-		if err != nil {
-			return nil, muteRejectionResponse(err)
-		}
-		return func(ctx context.Context) muteResponse { return a.runPreview(ctx, apiMute(m, now), now) }, muteResponse{}
+	ctx, cancel := context.WithTimeout(ctx, previewReadTimeout)
+	defer cancel()
+	return lists.Map(a.delivery.ComputerNames(ctx), func(name string) string {
+		short, _, _ := strings.Cut(name, ".")
+		return short
 	})
-	return resp, nil
 }
 
-func (a *Actions) runPreview(ctx context.Context, m v1.Mute, now time.Time) muteResponse {
+func (a *Actions) runPreview(ctx context.Context, m v1.Mute, now time.Time) *v1.MutePreview {
 	matches := newMuteMatches(m)
 	if !m.MutesAlerts() {
-		return muteResponse{Preview: &matches.preview}
+		return &matches.preview
 	}
 
 	switch err := a.readRecent(ctx, m.Destination, now, matches.add); {
@@ -87,7 +79,7 @@ func (a *Actions) runPreview(ctx context.Context, m v1.Mute, now time.Time) mute
 
 	preview := &matches.preview
 	if preview.Unread != "" {
-		return muteResponse{Preview: preview}
+		return preview
 	}
 	noMatches := preview.Open+preview.Closed == 0
 	if noMatches && matches.objects != nil {
@@ -97,7 +89,7 @@ func (a *Actions) runPreview(ctx context.Context, m v1.Mute, now time.Time) mute
 	if isDoubtfulHost || !m.Hosts.IsZero() {
 		matches.checkHosts(a.delivery.ComputerNames(ctx))
 	}
-	return muteResponse{Preview: preview}
+	return preview
 }
 
 // readRecent calls onRow for each open or recently changed alert that the destination, if any,

@@ -19,7 +19,8 @@ import (
 // stored.
 type Parked struct {
 	Cluster
-	Titles health.TitleFunc
+	Delivery Delivery
+	Titles   health.TitleFunc
 }
 
 // List implements api.Parked.

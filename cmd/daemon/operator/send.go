@@ -38,14 +38,12 @@ func (a *Actions) Send(ctx context.Context, order v1.SendOrder, by string) (v1.S
 		return v1.Sent{}, fmt.Errorf("%w: %s", api.ErrAlertNotFound, id)
 	}
 
-	// The author is displayed on other nodes too.
-	by = strings.Replace(by, api.LocalOperator, "somebody on "+a.Node.NodeID, 1)
 	pipeline := dest.Pipeline()
 	before := a.newestParked(pipeline, id)
 	changed := a.State.SendRequestsChanged()
 	res, err := a.Propose(ctx, state.Send{
 		Pipeline: pipeline,
-		Request:  state.SendRequest{Alert: id, From: by, At: time.Now().UTC()},
+		Request:  state.SendRequest{Alert: id, From: a.author(ctx, by), At: time.Now().UTC()},
 	})
 	switch err := proposalError(res, err); {
 	case errors.Is(err, api.ErrNotFound):

@@ -8,7 +8,6 @@ import (
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
-	"scomconnector/cluster/rpc"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
@@ -16,56 +15,34 @@ import (
 	"scomconnector/poller/pipeline"
 )
 
-const sendOpenCall rpc.Call[v1.OpenOrder, sendOpenResponse] = "send open"
-
-// sendOpenResponse is the leader's response to a request to send the open alerts.
-type sendOpenResponse struct {
-	Open       int `json:"open"`
-	Uncompared int `json:"uncompared,omitempty"`
-	// Nothing was done, because the pipeline is not running with the current settings.
-	Pending bool `json:"pending,omitempty"`
-}
+// errNotCurrent means that nothing was done, because the pipeline is not running with the current settings.
+var errNotCurrent = errors.New("no node delivers to it with the settings in use")
 
 // SendOpen implements api.Actions. After a change of the settings, it waits until the old pipeline
-// has finished its request. It does not retry a failed call, which could page people twice. An
-// alert whose event is being posted at that moment may be left out.
+// has finished its request. An alert whose event is being posted at that moment may be left out.
 func (a *Actions) SendOpen(ctx context.Context, order v1.OpenOrder) (v1.OpenSent, error) {
-	var dest settings.Destination
-	var err error
-	awaitBriefly(ctx, func() bool { // another node may just have renamed it
-		dest, err = a.findDestination(order.Destination)
-		return err == nil || order.Destination == ""
-	})
+	dest, err := a.findDestination(order.Destination)
 	if err != nil {
 		return v1.OpenSent{}, err
 	}
 	order.Destination = dest.Name
-
 	if order.Ended && !dest.SyncsClosesBack() {
 		return v1.OpenSent{}, fmt.Errorf("%w: %s has no SyncBack with close", api.ErrNoSyncBack, dest.Name)
 	}
 
 	for {
-		if leader := a.View().Leader; leader != "" {
-			resp, err := sendOpenCall.Request(ctx, a.Peers, leader, order)
-			if err != nil {
-				return v1.OpenSent{}, fmt.Errorf("%w: %w", api.ErrSendUnconfirmed, err)
-			}
-			if !resp.Pending {
-				return v1.OpenSent{OpenOrder: order, Open: resp.Open, Uncompared: resp.Uncompared}, nil
-			}
+		sent, err := a.sendOpen(ctx, dest, order)
+		if !errors.Is(err, errNotCurrent) {
+			sent.OpenOrder = order
+			return sent, err
 		}
-		if !retry.Sleep(ctx, jobPollInterval) {
-			return v1.OpenSent{}, fmt.Errorf("%w: no node delivers to %s with the settings in use", api.ErrStalled, dest.Name)
+		if !a.View().Leading || !retry.Sleep(ctx, 100*time.Millisecond) {
+			return v1.OpenSent{}, api.AskAgain(fmt.Errorf("%w: destination %s: %w", api.ErrStalled, dest.Name, err))
 		}
 	}
 }
 
-func (a *Actions) serveSendOpen(ctx context.Context, order v1.OpenOrder) (sendOpenResponse, error) {
-	dest, err := a.findDestination(order.Destination)
-	if err != nil {
-		return sendOpenResponse{}, err
-	}
+func (a *Actions) sendOpen(ctx context.Context, dest settings.Destination, order v1.OpenOrder) (v1.OpenSent, error) {
 	running, done := a.delivery.AcquireCurrentPipeline(dest.Pipeline())
 	defer done()
 	syncBack, hasSyncBack := a.delivery.SyncBackStatus(dest.Name)
@@ -78,22 +55,22 @@ func (a *Actions) serveSendOpen(ctx context.Context, order v1.OpenOrder) (sendOp
 
 	switch {
 	case running == nil, order.Ended && !hasSyncBack:
-		return sendOpenResponse{Pending: true}, nil
+		return v1.OpenSent{}, errNotCurrent
 	case order.DryRun && order.Ended:
-		return sendOpenResponse{Open: len(ended), Uncompared: syncBack.Uncompared}, nil
+		return v1.OpenSent{Open: len(ended), Uncompared: syncBack.Uncompared}, nil
 	case order.DryRun:
-		return sendOpenResponse{Open: a.countOpenAt(dest)}, nil
+		return v1.OpenSent{Open: a.countOpenAt(dest)}, nil
 	}
 
 	requested, err := a.requestAcknowledgedSends(ctx, dest, ended)
 	if err != nil {
-		return sendOpenResponse{}, err
+		return v1.OpenSent{}, err
 	}
 	n, err := running.ResendOpen(ctx, func(id alert.ID) bool { return !order.Ended || ended[id] })
 	if errors.Is(err, pipeline.ErrTermOver) || errors.Is(err, pipeline.ErrRewound) {
-		return sendOpenResponse{Pending: true}, nil
+		return v1.OpenSent{}, errNotCurrent
 	}
-	return sendOpenResponse{Open: requested + n}, err
+	return v1.OpenSent{Open: requested + n}, err
 }
 
 // requestAcknowledgedSends removes a pager's Acknowledged alerts from ended, and requests each as

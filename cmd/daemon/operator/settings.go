@@ -14,7 +14,6 @@ import (
 	"scomconnector/api"
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
-	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/settings"
@@ -29,7 +28,8 @@ import (
 // secret reports that in its status.
 type Settings struct {
 	Cluster
-	Log hclog.Logger
+	Actions *Actions // simulates a change that may take a pager from an alert
+	Log     hclog.Logger
 }
 
 // Version implements api.Settings.
@@ -68,7 +68,7 @@ func (s Settings) Preview(ctx context.Context, change api.SettingsChange) (v1.Se
 	next, faults := settings.ParseCluster(settings.ClusterFileName, text, settings.Options{Dir: s.Node.Dir})
 	inUse := s.parse(s.State.Config().Text)
 	forbidden := s.Node.CheckLeaksNodeSecrets(next, "", s.State.ConfigHistory)
-	if len(forbidden) == 0 && s.Node.Role != cluster.Witness {
+	if len(forbidden) == 0 && !s.isFromWitness(ctx) {
 		warnings = append(warnings, next.NewWarnings(inUse)...)
 	}
 	for _, f := range forbidden {
@@ -79,7 +79,8 @@ func (s Settings) Preview(ctx context.Context, change api.SettingsChange) (v1.Se
 		warnings = append(warnings, r.String())
 	}
 
-	preview := v1.SettingsPreview{Warnings: warnings, Notes: s.notes(ctx, inUse, next), Moves: s.moves(ctx, next)}
+	notes := s.CurrentSettings.OriginsOf(next).Notes(inUse, next)
+	preview := v1.SettingsPreview{Warnings: warnings, Notes: notes, Moves: s.moves(next)}
 	preview.Faults = lists.Map(slices.Concat(faults, forbidden), settings.Fault.WithoutLocation)
 
 	diff, _ := settings.Diff(s.State.Config().Text, text) // Faults has its error

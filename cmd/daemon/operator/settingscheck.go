@@ -108,34 +108,36 @@ func requestFromEach[Q, A any](ctx context.Context, c Cluster, members []cluster
 // error. It also returns the members that did not respond. They block nothing, because a machine
 // that is down must not prevent a repair of the others.
 func (s Settings) checkOnAllMembers(ctx context.Context, text []byte) (unchecked []string, err error) {
-	if s.Node.Role == cluster.Witness {
+	if s.isFromWitness(ctx) {
 		return nil, api.ErrWitnessSettings
 	}
 
 	cfg := s.parse(text)
 	unchanged := cfg.UnchangedInvalidValues(s.State.ConfigHistory)
-	localFaults := s.blockingFaults(s.Node.NodeID, CheckSettings(s.Node, text, s.State.ConfigHistory), cfg, unchanged)
-	if len(localFaults) > 0 { // the other nodes would mostly repeat these
-		return nil, fmt.Errorf("%w:\n%s", api.ErrInvalid, strings.Join(localFaults, "\n"))
+	members := s.View().Members
+	checks, callErrs := requestFromEach(ctx, s.Cluster, members, checkSettingsCall, settingsRequest{text})
+	var lines []string
+	for i, m := range members {
+		faults := s.blockingFaults(m.NodeID, checks[i], cfg, unchanged)
+		if m.NodeID == s.receivingNode(ctx) && len(faults) > 0 { // the other nodes would mostly repeat these
+			return nil, fmt.Errorf("%w:\n%s", api.ErrInvalid, strings.Join(faults, "\n"))
+		}
+		for _, f := range faults {
+			lines = append(lines, "on "+m.NodeID+": "+f)
+		}
 	}
 	if faults := cfg.CheckKeepsDestination(settings.ClusterFileName, s.State.Config().Text); len(faults) > 0 {
 		return nil, fmt.Errorf("%w:\n%w", api.ErrInvalid, faults)
 	}
+	if len(lines) > 0 {
+		return nil, fmt.Errorf("%w:\n%s", api.ErrInvalid, strings.Join(lines, "\n"))
+	}
 
-	others := lists.Filter(s.View().Members, func(m cluster.MemberView) bool { return m.NodeID != s.Node.NodeID })
-	checks, callErrs := requestFromEach(ctx, s.Cluster, others, checkSettingsCall, settingsRequest{text})
-	var lines []string
-	for i, m := range others {
+	for i, m := range members {
 		if callErrs[i] != nil {
 			unchecked = append(unchecked, m.NodeID)
 			s.Log.Warn("a member did not check the new settings", "member", m.NodeID, "reason", callErrs[i])
 		}
-		for _, f := range s.blockingFaults(m.NodeID, checks[i], cfg, unchanged) {
-			lines = append(lines, "on "+m.NodeID+": "+f)
-		}
-	}
-	if len(lines) > 0 {
-		return nil, fmt.Errorf("%w:\n%s", api.ErrInvalid, strings.Join(lines, "\n"))
 	}
 	return unchecked, nil
 }

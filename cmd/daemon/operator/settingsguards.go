@@ -34,7 +34,7 @@ const pagerCheckTimeout = 25 * time.Second
 
 // checkPagers rejects settings that would take the last pager from the site, or from a Critical
 // alert. It also rejects settings that cannot be simulated, unless they may repair the reading of SCOM.
-func (c Cluster) checkPagers(ctx context.Context, inUse, next *settings.Cluster) error {
+func (s Settings) checkPagers(ctx context.Context, inUse, next *settings.Cluster) error {
 	if next.LosesLastPager(inUse) {
 		return fmt.Errorf("%w: %s", api.ErrNeedsForce, settings.LastPagerRemoved)
 	}
@@ -43,7 +43,7 @@ func (c Cluster) checkPagers(ctx context.Context, inUse, next *settings.Cluster)
 	}
 	ctx, cancel := context.WithTimeout(ctx, pagerCheckTimeout)
 	defer cancel()
-	result, err := c.Simulate(ctx, next.Text, v1.SimulateQuery{})
+	result, err := s.Actions.Simulate(ctx, next.Text, v1.SimulateQuery{})
 	if err != nil && reflect.DeepEqual(inUse.ScomServers, next.ScomServers) {
 		return fmt.Errorf("%w: it is unknown whether every Critical alert would keep a pager: %s", api.ErrNeedsForce, err.Error())
 	}

@@ -87,7 +87,7 @@ func (r *DryRun) Simulate(ctx context.Context, query v1.SimulateQuery) (v1.Simul
 	source := r.newSource()
 	for _, t := range trials {
 		source.encoders = append(source.encoders, t.Encoders()...)
-		t.EnableListing(query.List, query.Alert != "", MaxListedLocal/len(trials))
+		t.EnableListing(query.List, query.Alert != "", MaxListedAlerts/len(trials))
 	}
 	if query.Alert != "" {
 		id, err := alert.ParseID(query.Alert)
@@ -203,7 +203,7 @@ func (r *DryRun) simulateEvents(ctx context.Context, list bool) (*v1.SimulatedEv
 	}
 	examples := make([]*Example, len(trials))
 	for i, t := range trials {
-		t.EnableListing(list, false, MaxListedRemote/len(trials))
+		t.EnableListing(list, false, maxListedEvents/len(trials))
 		examples[i] = r.exampleFor(destinations[i])
 	}
 	if end, ok := ctx.Deadline(); ok {

@@ -29,13 +29,10 @@ const (
 	// value.
 	maxListed     = 20
 	maxValueBytes = 100
-	// MaxListedLocal limits the alerts in a result that does not pass between nodes. The client
-	// reads up to 64 MiB.
-	MaxListedLocal = 50_000
-	// MaxListedRemote limits the listed alerts in a result that passes between nodes, where a
-	// response holds 1 MiB. It also limits a list of SCOM's events.
-	MaxListedRemote = 1000
-	// maxEventLength limits the text of a listed event, so that it fits into such a response.
+	// MaxListedAlerts limits the alerts in a result. The client reads up to 64 MiB.
+	MaxListedAlerts = 50_000
+	maxListedEvents = 1000
+	// maxEventLength limits the text of a listed event.
 	maxEventLength = 32 << 10
 )
 

@@ -69,7 +69,7 @@ func TestWhatOtherSettingsWouldDo(t *testing.T) {
 
 func TestTheListMarksEndedAlerts(t *testing.T) {
 	trial := NewTrial("default", nil, compile(t, "", nil))
-	trial.EnableListing(true, false, MaxListedRemote)
+	trial.EnableListing(true, false, maxListedEvents)
 	trial.Add(&alert.Alert{})
 	trial.Add(&alert.Alert{ResolutionState: alert.StateClosed})
 	if got := trial.Result().Alerts; got[0].Ended || !got[1].Ended {
@@ -79,7 +79,7 @@ func TestTheListMarksEndedAlerts(t *testing.T) {
 
 func TestTheListIsSortedByOutcomeAndTitle(t *testing.T) {
 	trial := NewTrial("default", compile(t, "name != 'new' and name != 'never'", nil), compile(t, "name != 'old' and name != 'never'", nil))
-	trial.EnableListing(true, false, MaxListedRemote)
+	trial.EnableListing(true, false, maxListedEvents)
 	for _, title := range [][2]string{{"never", "a"}, {"disk", "b"}, {"new", "a"}, {"disk", "a"}, {"old", "a"}, {"cpu", "c"}} {
 		trial.Add(&alert.Alert{Name: title[0], PrincipalName: title[1]})
 	}
@@ -94,7 +94,7 @@ func TestTheListIsSortedByOutcomeAndTitle(t *testing.T) {
 
 func TestTheListHasTheObjectOfTheTitle(t *testing.T) {
 	trial := NewTrial("default", nil, compile(t, "", nil))
-	trial.EnableListing(true, false, MaxListedRemote)
+	trial.EnableListing(true, false, maxListedEvents)
 	trial.Add(&alert.Alert{PrincipalName: "sql07", ObjectPath: "sql07;MSSQLSERVER;HR", ObjectDisplayName: "PRIMARY"})
 	if got := trial.Result().Alerts[0].Object; got != "PRIMARY (HR)" {
 		t.Errorf("got %q, want PRIMARY (HR)", got)

@@ -67,30 +67,35 @@ type historyCache struct {
 	hourBuiltAt time.Time
 }
 
+// isStale reports whether a cached result must be built again. It is kept for between a second and a
+// minute, the longer the more it costs to build.
+func isStale(builtAt time.Time, maxAge time.Duration) bool {
+	return time.Since(builtAt).Abs() >= min(max(maxAge, time.Second), time.Minute)
+}
+
+// LastHour implements api.Records.
+func (r *Recorder) LastHour(ctx context.Context) v1.HistoryHour {
+	cache := &r.historyCache
+	cache.mu.Lock()
+	defer cache.mu.Unlock()
+	if isStale(cache.hourBuiltAt, time.Duration(cache.hour.Read)*time.Second/100) {
+		cache.hourBuiltAt = time.Now().UTC()
+		cache.hour = r.lastHour(context.WithoutCancel(ctx), cache.hourBuiltAt) // other callers share the result
+	}
+	return cache.hour
+}
+
 // History implements api.Records, and summarises the last 8 days. A change of state shows at once.
-// Otherwise each part of the result is cached for between a second and a minute, the longer the
-// more it costs to build.
-func (r *Recorder) History(ctx context.Context) v1.History {
+func (r *Recorder) History() v1.History {
 	cache := &r.historyCache
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
 	now := time.Now().UTC()
-	isStale := func(builtAt time.Time, maxAge time.Duration) bool {
-		return now.Sub(builtAt).Abs() >= min(max(maxAge, time.Second), time.Minute)
-	}
-
-	hourMaxAge := time.Duration(cache.hour.Read) * time.Second / 100
-	if isStale(cache.hourBuiltAt, hourMaxAge) {
-		cache.hour = r.lastHour(context.WithoutCancel(ctx), now) // other callers share the result
-		cache.hourBuiltAt = now
-	}
-
 	historyMaxAge := min(now.Sub(cache.history.Since)/time.Hour, 10) * time.Second
 	if last := r.history.LastSample(); last != cache.sample || isStale(cache.history.Time, historyMaxAge) {
 		cache.history = r.buildHistory(now, last.Level)
 		cache.sample = last
 	}
-	cache.history.Hour = cache.hour
 	return cache.history
 }
 

@@ -15,9 +15,9 @@ func TestTheHistoryFollowsAChangeOfStateAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMember(t, "primary")
 		m.history.Observe(time.Now(), history.Sample{Level: history.OK})
-		m.History(t.Context())
+		m.History()
 		m.history.Observe(time.Now(), history.Sample{Level: history.Stopped, CauseKey: storedNoLeaderCause, Cause: storedNoLeaderCause})
-		if got := m.History(t.Context()).Faults; len(got) != 1 || !got[0].Now || got[0].Why != "No leader" {
+		if got := m.History().Faults; len(got) != 1 || !got[0].Now || got[0].Why != "No leader" {
 			t.Errorf("got %+v, want an ongoing outage", got)
 		}
 	})
@@ -34,7 +34,7 @@ func TestAYoungHistoryHasFinerSlots(t *testing.T) {
 			minutes, slots int
 		}{{0, 1, 1}, {5 * time.Minute, 1, 6}, {96 * time.Minute, 2, 49}, {15 * time.Hour, 10, 91}, {16 * time.Hour, 0, 0}} {
 			<-time.After(time.Until(began.Add(c.age)))
-			h := m.History(t.Context())
+			h := m.History()
 			if h.FineMinutes != c.minutes || len(h.FineSlots) != c.slots || len(h.Slots) != 96 || c.slots > 0 && h.FineSlots[0].HeldBack != 1 {
 				t.Errorf("after %v: got %d slots, and fine ones of %d minutes: %+v; want %d of %d", c.age, len(h.Slots), h.FineMinutes, h.FineSlots, c.slots, c.minutes)
 			}
@@ -53,7 +53,7 @@ func TestTheLastHourCountsAChangeOnceAndHasItsMedianDelay(t *testing.T) {
 			deliver(other, byte(id+1), delay)
 		}
 		stop()
-		h := m.History(t.Context()).Hour
+		h := m.LastHour(t.Context())
 		if h.Changes != 3 || h.Read != 6 || h.Late != 2 || h.MedianDelaySeconds == nil || *h.MedianDelaySeconds != 2 {
 			t.Errorf("got %+v, want 3 changes, 6 outcomes, 2 of them late, and a median of 2 s", h)
 		}

@@ -2,10 +2,7 @@ package trace
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -96,42 +93,6 @@ func TestAnAlertIsTracedOnTheNodeThatDidNotDeliverIt(t *testing.T) {
 	})
 }
 
-func TestTheLatestAlertsNeedNoSearchSlotAndAreShared(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := newMember(t, "primary")
-		defer m.run(t)()
-		for range maxSearches {
-			m.searches <- struct{}{}
-		}
-		listed := func(want int) {
-			if got, err := m.Latest(t.Context(), v1.TraceQuery{}); err != nil || len(got.Alerts) != want {
-				t.Errorf("got %+v, %v; want %d alerts", got, err, want)
-			}
-		}
-		deliver(m.ForPipeline(usual, 1), 1, 0)
-		var readers sync.WaitGroup
-		for range 5 {
-			readers.Go(func() { listed(1) })
-		}
-		readers.Wait()
-		deliver(m.ForPipeline(usual, 1), 2, 0)
-		listed(1)
-		<-time.After(minLatestCacheAge)
-		listed(2)
-	})
-}
-
-func TestAnAnswerToAWitnessLosesOnlyWholeAlerts(t *testing.T) {
-	found := v1.Trace{More: 1}
-	for i := range 20 * 32 {
-		found.Alerts = append(found.Alerts, v1.TracedAlert{Alert: strconv.Itoa(i / 32), Why: strings.Repeat("x", 3000)})
-	}
-	got := truncateTrace(found)
-	if text, _ := json.Marshal(got); len(text) > maxResponseBytes || len(got.Alerts) == 0 || len(got.Alerts) != (21-got.More)*32 {
-		t.Errorf("got %d lines and %d more alerts in %d bytes", len(got.Alerts), got.More, len(text))
-	}
-}
-
 // The answer is kept for a while and shown to everybody, so a reader who closes the page too soon must not cut it short.
 func TestAReaderWhoLeavesCutsNoHistoryShort(t *testing.T) {
 	m := newMember(t, "primary")
@@ -140,8 +101,8 @@ func TestAReaderWhoLeavesCutsNoHistoryShort(t *testing.T) {
 	m.run(t)()
 	gone, leave := context.WithCancel(t.Context())
 	leave()
-	m.History(gone)
-	if h := m.History(t.Context()).Hour; h.Delivered != 2 || h.More {
+	m.LastHour(gone)
+	if h := m.LastHour(t.Context()); h.Delivered != 2 || h.More {
 		t.Errorf("got %+v", h)
 	}
 }
@@ -163,7 +124,7 @@ func TestWhatANewDestinationGetsFirstIsNotLate(t *testing.T) {
 		for _, minute := range m.history.Minutes(time.Now().Add(-3*time.Hour), time.Now().Add(time.Minute)) {
 			late += minute.Late
 		}
-		if h := m.History(t.Context()).Hour; h.Delivered != 2 || h.Late != 1 || late != 1 {
+		if h := m.LastHour(t.Context()); h.Delivered != 2 || h.Late != 1 || late != 1 {
 			t.Errorf("the record has %d delivered and %d late, the history %d late; want 2, 1 and 1", h.Delivered, h.Late, late)
 		}
 	})

@@ -2,8 +2,6 @@ package trace
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -11,7 +9,6 @@ import (
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
-	"scomconnector/cluster/rpc"
 	"scomconnector/cmd/daemon/mute"
 	"scomconnector/cmd/daemon/trace/explain"
 	"scomconnector/cmd/daemon/trace/record"
@@ -31,18 +28,9 @@ const (
 	searchTimeout = 2 * time.Second
 	// maxPendingCloses limits the pending close requests that a search considers, oldest first.
 	maxPendingCloses = 1000
-	// maxResponseBytes keeps a response to a witness below the 1 MiB limit of a frame between
-	// nodes, even in base64.
-	maxResponseBytes = 700 << 10
 )
 
-const traceCall rpc.Call[traceRequest, v1.Trace] = "trace"
-
 var errRecordOff = fmt.Errorf("%w: RecordDays is 0 in its node.json", api.ErrNoRecord)
-
-type traceRequest struct {
-	Trace *v1.TraceQuery `json:"trace,omitempty"`
-}
 
 // Delivery gives access to the pipelines and the SCOM connection, which exist while this node
 // leads. It must be safe for concurrent use.
@@ -69,14 +57,13 @@ type Tracer struct {
 	delivery     Delivery
 	status       func() v1.Status
 	searches     chan struct{} // semaphore of size maxSearches
-	latest       latestCache
 	alertLookups lookupCache
 	// ruleLookups has its own rate limit, so that it cannot crowd out the lookup of an alert that
 	// the record lacks.
 	ruleLookups lookupCache
 }
 
-// NewTracer returns the node's Tracer, and serves the other nodes' searches. status returns the
+// NewTracer returns the node's Tracer, and serves the other nodes' calls. status returns the
 // node's status.
 func NewTracer(
 	r *Recorder, inUse *settings.Current, mutes *mute.Store, delivery Delivery, status func() v1.Status,
@@ -85,8 +72,6 @@ func NewTracer(
 		Recorder: r, settings: inUse, mutes: mutes, delivery: delivery, status: status,
 		searches: make(chan struct{}, maxSearches),
 	}
-	traceCall.Serve(r.Peers, searchHandler(t.Trace))
-	latestCall.Serve(r.Peers, searchHandler(t.Latest))
 	unrecordedCall.Serve(r.Peers, func(ctx context.Context, req unrecordedRequest) (unrecordedState, error) {
 		return t.localUnrecorded(ctx, req.Words), nil
 	})
@@ -96,10 +81,10 @@ func NewTracer(
 	return t
 }
 
-// Trace implements api.Records. A witness has no record, and forwards the search to another node.
+// Trace implements api.Records.
 func (t *Tracer) Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
 	if t.Node.Role == cluster.Witness {
-		return t.forwardSearch(ctx, traceCall, q)
+		return v1.Trace{}, fmt.Errorf("%w because it is a witness. Use %s", api.ErrNoRecord, human.List(t.Node.LeaderCandidates(), "or"))
 	}
 	if t.record == nil {
 		return v1.Trace{}, errRecordOff
@@ -125,62 +110,6 @@ func (t *Tracer) Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
 		found.Coverage.Missing = t.staleCopies()
 		return found
 	}), nil
-}
-
-// forwardSearch returns the result of the first other node that can run the search.
-func (t *Tracer) forwardSearch(
-	ctx context.Context, call rpc.Call[traceRequest, v1.Trace], q v1.TraceQuery,
-) (v1.Trace, error) {
-	var others []string
-	for _, m := range t.Cluster.View().Members {
-		if m.NodeID == t.Node.NodeID || m.Role == cluster.Witness {
-			continue
-		}
-		if m.InContact() {
-			if result, err := call.Request(ctx, t.Peers, m.NodeID, traceRequest{&q}); err == nil {
-				return result, nil
-			}
-		}
-		others = append(others, m.NodeID)
-	}
-	return v1.Trace{}, fmt.Errorf("%w because it is a witness. Use %s", api.ErrNoRecord, human.List(others, "or"))
-}
-
-// searchHandler adapts a search so that it serves the requests that a witness forwards.
-func searchHandler(search func(context.Context, v1.TraceQuery) (v1.Trace, error)) func(context.Context, traceRequest) (v1.Trace, error) {
-	return func(ctx context.Context, req traceRequest) (v1.Trace, error) {
-		if req.Trace == nil {
-			return v1.Trace{}, errors.New("the request has no query")
-		}
-		found, err := search(ctx, *req.Trace)
-		return truncateTrace(found), err
-	}
-}
-
-// truncateTrace drops whole alerts from the end, until the rest fits into a response between nodes.
-// It always keeps the first alert.
-func truncateTrace(found v1.Trace) v1.Trace {
-	size := 0
-	keptLines := 0
-	for _, lines := range found.ByAlert() {
-		text, _ := json.Marshal(lines) // an error recurs when the response is encoded
-		size += len(text)
-		if size > maxResponseBytes && keptLines > 0 {
-			found.More++
-		} else {
-			keptLines += len(lines)
-		}
-	}
-	found.Alerts = found.Alerts[:keptLines]
-	for i, held := range found.Summarised {
-		text, _ := json.Marshal(held)
-		if size += len(text); size > maxResponseBytes {
-			found.More += len(found.Summarised) - i
-			found.Summarised = found.Summarised[:i]
-			break
-		}
-	}
-	return found
 }
 
 // Title returns an alert's name, host and object, and serves as a health.Titles. It prefers the

@@ -58,6 +58,9 @@ func entryOfAlert(a scomtest.Alert) entry {
 	}
 	e := entry{Title: alert.Title(a.Name, a.PrincipalName, object), State: "Open"}
 	e.Severity = map[int]string{scomtest.Warning: "Warning", scomtest.Error: "Critical"}[a.Severity]
+	if a.ResolutionState == int(alert.StateAcknowledged) {
+		e.State = "Acknowledged"
+	}
 	if a.ResolutionState == scomtest.Closed {
 		e.Closed = true
 		e.State = "Closed by " + a.ResolvedBy

@@ -2,9 +2,10 @@ package receiving
 
 import (
 	"slices"
+	"strings"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/kit/lists"
+	"scomconnector/publisher/normalise"
 	"scomconnector/publisher/publishertest"
 )
 
@@ -57,12 +58,13 @@ func entryOfIncident(incident publishertest.Incident) entry {
 		State:    incidentStates[incident.Status],
 		Closed:   isResolved(incident),
 	}
-	label := "Open in SCOM"
-	if id, err := alert.ParseID(e.AlertID); err != nil {
-		label = "Open the status page"
-	} else if id.IsSummary() {
-		label = "List the held alerts"
+	id, err := alert.ParseID(e.AlertID)
+	for _, url := range incident.Links {
+		label := normalise.LinkLabel(id, err != nil)
+		if strings.HasSuffix(url, "/alerts/"+e.AlertID) {
+			label = normalise.PageLabel
+		}
+		e.Links = append(e.Links, link{Label: label, URL: url})
 	}
-	e.Links = lists.Map(incident.Links, func(url string) link { return link{Label: label, URL: url} })
 	return e
 }

@@ -54,7 +54,7 @@ func HasRun(dataDir string) bool {
 		isEmptyFolder := err == nil && len(inside) == 0
 		isAuditFile, _ := filepath.Match(logging.AuditFilePattern, e.Name())
 		return !isEmptyFolder && !isAuditFile &&
-			!slices.Contains([]string{bootstrapMarkFile, "logs", "lock", "lost+found"}, e.Name())
+			!slices.Contains([]string{bootstrapMarkFile, settings.PeopleCopyName, "logs", "lock", "lost+found"}, e.Name())
 	})
 }
 

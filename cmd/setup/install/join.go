@@ -84,10 +84,24 @@ func (d Folder) Join(f *joinfile.File) (*settings.Node, error) {
 		d.backdate(name, f.Created)
 	}
 
+	if err := restorePeople(incoming.DataDir, f.People); err != nil {
+		return nil, err
+	}
 	if err := d.RecordOrigin(f); err != nil {
 		return nil, err
 	}
 	return d.LoadNode()
+}
+
+// restorePeople writes a backup's people into dataDir, unless the node has its own, newer copy.
+func restorePeople(dataDir string, text []byte) error {
+	if len(text) == 0 || exists(filepath.Join(dataDir, settings.PeopleCopyName)) {
+		return nil
+	}
+	if err := datadir.MkdirAll(dataDir, 0o700); err != nil {
+		return err
+	}
+	return Folder{Dir: dataDir}.write(settings.PeopleCopyName, text)
 }
 
 // isNewerThanBackup reports whether a file in the folder differs from the backup's copy and was

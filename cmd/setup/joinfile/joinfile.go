@@ -44,6 +44,8 @@ type Manifest struct {
 	// AdmittedLater means that the cluster admits the node only after later steps of "members add",
 	// so "join" does not wait for that.
 	AdmittedLater bool `json:"early,omitempty"`
+	// People is the node's copy of the people, with the hashes of their tokens. Only a backup has it.
+	People []byte `json:"people,omitempty"`
 }
 
 // File is the decrypted content of a join file, a backup or the CA's file.

@@ -64,7 +64,7 @@ func TrustAdvice(file, alias string, hasLAM bool) string {
 
 // ReadTokenAdvice returns instructions for making clients send the read token that is in file.
 func ReadTokenAdvice(file string) string {
-	return fmt.Sprintf(`Reading needs the token in %s. In a browser it is the password, with any user name.
+	return fmt.Sprintf(`Reading needs the token in %s. A browser logs on with it.
     Prometheus needs a copy, and this in the job:
         authorization: {credentials_file: %s}`, file, readTokenFile)
 }

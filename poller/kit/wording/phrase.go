@@ -26,7 +26,6 @@ const (
 	InFlight                 Phrase = "phrase: on their way"
 	MayBeBehind              Phrase = "phrase: may be behind"
 	AllFiltered              Phrase = "phrase: all filtered"
-	Skipped                  Phrase = "phrase: skipped"
 	ExceptQueued             Phrase = "phrase: except queued"
 	ExceptSummarised         Phrase = "phrase: except summarised"
 	ExceptOnHold             Phrase = "phrase: except on hold"

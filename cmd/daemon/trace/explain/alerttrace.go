@@ -326,6 +326,9 @@ func (s *alertTrace) buildLine() v1.TracedAlert {
 		s.explainResolveOnly(&line)
 	}
 
+	if s.firstReceipt != nil && !s.pagerGotOnlyResolves() {
+		line.ToldAt = s.firstReceipt.At.Time()
+	}
 	uncertainty := s.setDeliveryStatus(&line)
 	line.Why = joinSentences(line.Why, s.describeLastReminder(), s.explainMissingReminder(), uncertainty)
 	if s.firstReceipt != nil && (s.firstReceipt.NoWorkflow || s.newestReceipt.NoWorkflow) {
@@ -359,7 +362,7 @@ func (s *alertTrace) describeAlert() string {
 		return text
 	}
 
-	text := fmt.Sprintf("%s, priority %s", s.facts.Severity, s.facts.Priority)
+	text := fmt.Sprintf("%s, priority %s", v1.SeverityWord(s.facts.Severity.String()), s.facts.Priority)
 	if s.raisedAt != 0 {
 		text += ", raised " + s.formatShortTime(s.raisedAt)
 	}

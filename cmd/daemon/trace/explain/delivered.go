@@ -23,7 +23,8 @@ func (s *alertTrace) explainDelivered(line *v1.TracedAlert) {
 	line.Fate = v1.TracedDelivered
 	line.Word = s.deliveredWord()
 	switch e := s.firstReceipt; {
-	case e.Delay > lateThreshold && !e.Vanished: // the close of a vanished alert has the time of the previous change
+	// The close of a vanished alert has the time of the previous change.
+	case e.Delay > lateThreshold && !e.Vanished && !e.InFirstRead:
 		line.Fate = v1.TracedLate
 		line.Word = "Delivered late"
 		line.Why, line.Do = s.explainLateness(e)

@@ -62,6 +62,5 @@ func TestEveryRecordHasAnAnswer(t *testing.T) {
 		if got := Explain(q, k, func(record.Query) record.SearchResult { return f }); got.Summary == "" {
 			t.Fatalf("no answer to %+v", f)
 		}
-		Latest(q, k, f)
 	}
 }

@@ -259,7 +259,7 @@ func (q *Query) describeLimits() string {
 		text = " recorded as open"
 	}
 	if q.raw.Severity != "" {
-		text += " of severity " + q.raw.Severity
+		text += " of severity " + v1.SeverityWord(q.raw.Severity)
 	}
 	if q.raw.Destination != "" {
 		text += " for destination " + v1.OneLine(q.raw.Destination)

@@ -135,3 +135,9 @@ func packBits(bits ...bool) (v int64) {
 	}
 	return v
 }
+
+// IsMinorUpdate reports whether the entry is a change of an open alert that was too small to be
+// sent: a repeat, or a kind of change that the destination does not get.
+func (e *Entry) IsMinorUpdate() bool {
+	return (e.Outcome == alert.OutcomeRepeat || e.Outcome == alert.OutcomeUnchanged) && e.State < alert.StateResolved
+}
