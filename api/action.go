@@ -30,6 +30,9 @@ type operatorAction struct {
 	writeRoute
 	// leaderPath, if set, makes do run on the leader. It is the action's path between the nodes.
 	leaderPath string
+	// outlastsCode is set for the buttons of an alert's page, which stays open while somebody investigates, or
+	// their phone changes networks. If the browser names this node as the form's origin, the code may be outdated.
+	outlastsCode bool
 
 	title  string // of the page
 	button string // the label of the submit button

@@ -31,10 +31,7 @@ var (
 	closeAction       = changeAlertAction("close", alert.StateClosed)
 )
 
-var (
-	errAlertEnded = newStatusError(http.StatusConflict, "the alert has ended already", "nothing was changed")
-	errNoneHeld   = newStatusError(http.StatusConflict, "this summary holds no open alert at the moment", "nothing was changed")
-)
+var errNoneHeld = newStatusError(http.StatusConflict, "this summary holds no open alert at the moment", "nothing was changed")
 
 // changeAlertAction returns the action that sets an alert, or a summary's alerts, to a resolution state.
 func changeAlertAction(verb string, state uint8) operatorAction {
@@ -43,9 +40,10 @@ func changeAlertAction(verb string, state uint8) operatorAction {
 		targetFields: []string{"id"},
 		writeRoute:   writeRoute{needs: rightClose, timeout: remoteTimeout, isRepeatable: true},
 		leaderPath:   "/act/" + verb,
+		outlastsCode: true,
 		do: func(s *server, r *http.Request, by string, f formValues) (writeResult, error) {
 			result := writeResult{auditText: verb + " alert " + human.Clip(v1.OneLine(f["id"]), 40)}
-			ids, err := s.alertsToChange(r.Context(), f["id"], state)
+			ids, err := s.alertsToChange(r.Context(), f["id"])
 			if err != nil {
 				return result, err
 			}
@@ -58,22 +56,16 @@ func changeAlertAction(verb string, state uint8) operatorAction {
 	}
 }
 
-// alertsToChange returns the alert, or a summary's alerts. It refuses to acknowledge an alert that has
-// ended since its page was loaded.
-func (s *server) alertsToChange(ctx context.Context, typedID string, state uint8) ([]alert.ID, error) {
+// alertsToChange returns the alert, or a summary's alerts.
+func (s *server) alertsToChange(ctx context.Context, typedID string) ([]alert.ID, error) {
 	id, err := parseAlertID(typedID)
 	if err != nil {
 		return nil, err
-	}
-	if !id.IsSummary() {
-		s.deps.Alerts.Refresh(ctx, []alert.ID{id})
 	}
 	detail, err := s.deps.Alerts.Detail(ctx, id)
 	switch {
 	case err != nil:
 		return nil, err
-	case detail.State > state:
-		return nil, fmt.Errorf("%w: it is %s in SCOM", errAlertEnded, v1.StateName(detail.State))
 	case !detail.IsSummary:
 		return []alert.ID{id}, nil
 	}
@@ -112,11 +104,11 @@ func (s *server) changeAlerts(ctx context.Context, ids []alert.ID, state uint8, 
 		switch verdict, isSettled := s.deps.Closes.AwaitResult(waitCtx, request); {
 		case !isSettled:
 			changed.Pending++
-		case verdict.Status == "refused" || verdict.Status == "skipped":
+		case verdict.Status == "skipped":
 			changed.Refused++
 			changed.Reason = verdict.Reason
-			// The caller reads the reason. A parked request would degrade the status until an operator came.
-			_ = s.deps.Closes.Discard(ctx, request)
+		case strings.HasPrefix(verdict.Status, "already_"):
+			changed.Unchanged++
 		default:
 			changed.Done++
 		}
@@ -128,7 +120,7 @@ func (s *server) changeAlerts(ctx context.Context, ids []alert.ID, state uint8, 
 func changeOutcome(changed v1.AlertsChanged, state uint8) (outcome page.Outcome) {
 	word := strings.ToLower(v1.StateName(state))
 	subject := func(count int) string {
-		if changed.Done+changed.Refused+changed.Pending == 1 {
+		if changed.Done+changed.Unchanged+changed.Refused+changed.Pending == 1 {
 			return "The alert is "
 		}
 		return human.Count(count, "alert is ", "alerts are ")
@@ -136,13 +128,16 @@ func changeOutcome(changed v1.AlertsChanged, state uint8) (outcome page.Outcome)
 	if changed.Done > 0 {
 		outcome.Text = subject(changed.Done) + word + " in SCOM."
 	}
+	if changed.Unchanged > 0 {
+		outcome.Text = human.Join(" ", outcome.Text, subject(changed.Unchanged)+"left unchanged, because somebody has set the state before.")
+	}
 	if changed.Refused > 0 {
 		outcome.Text = human.Join(" ", outcome.Text, subject(changed.Refused)+"not "+word+". "+human.Sentence("SCOM has refused: "+changed.Reason))
 		outcome.Refused = true
 	}
 	if changed.Pending > 0 {
 		outcome.Text = human.Join(" ", outcome.Text, subject(changed.Pending)+"not "+word+" yet, because SCOM has not responded.")
-		outcome.Next = "Nothing: the request is saved, and is repeated until SCOM responds."
+		outcome.Next = "Look at this page later: the request is saved, and is repeated until SCOM responds."
 		outcome.Away = true
 	}
 	return outcome
@@ -154,6 +149,7 @@ var muteAlertAction = operatorAction{
 	targetFields: []string{"id"},
 	writeRoute:   muteRoute,
 	leaderPath:   "/act/mute-alert",
+	outlastsCode: true,
 	do: func(s *server, r *http.Request, by string, f formValues) (writeResult, error) {
 		id, idErr := parseAlertID(f["id"])
 		length, lengthErr := chosenMuteLength(f)

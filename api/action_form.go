@@ -61,6 +61,9 @@ func (s *server) performForm(
 			if err == nil {
 				err = s.codes.redeem(form["code"], action.formID(form), r.RemoteAddr)
 			}
+			if errors.Is(err, errFormExpired) && action.outlastsCode && r.Header.Get("Origin") != "" && !isCrossOrigin(r) {
+				err = nil
+			}
 			if err == nil {
 				result, err = s.perform(r, by, action, form)
 			}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -39,8 +40,8 @@ type Alerts interface {
 var (
 	ErrAlertUnknown = newStatusError(http.StatusServiceUnavailable, "the alert's present state is unknown",
 		"retry in a few seconds, or use SCOM's console")
-	ErrSummaryOver = newStatusError(http.StatusNotFound, "this summary has ended",
-		"the Alerts page shows any of its alerts that are still open")
+	ErrSummaryOver = newStatusError(http.StatusNotFound, "this summary has ended, or a newer one has replaced it",
+		"its alerts may still be open, so look at the Alerts page")
 )
 
 const (
@@ -189,16 +190,23 @@ func (s *server) submitAlertForm(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// renderAlert combines the alert's present state, from the leader, with its past, from the record. The page
-// shows whichever of the two is known.
 func (s *server) renderAlert(w http.ResponseWriter, r *http.Request, code int, id string, outcome *page.Outcome) {
+	view := s.alertView(r, id, false)
+	view.Outcome = outcome
+	text, err := s.pages.Alert(view)
+	writePage(w, code, text, err)
+}
+
+// alertView combines the alert's present state, from the leader, with its past, from the record. The page
+// shows whichever of the two is known.
+func (s *server) alertView(r *http.Request, id string, isSuccessor bool) page.Alert {
 	view := page.Alert{
-		Frame:    s.lenientFrame(r),
-		ID:       id,
-		Outcome:  outcome,
-		MayMute:  s.formAccess(r, rightMuteServers).LogonURL == "",
-		MayClose: s.formAccess(r, rightClose).LogonURL == "",
-		Codes:    map[string]string{},
+		Frame:       s.lenientFrame(r),
+		ID:          id,
+		IsSuccessor: isSuccessor,
+		MayMute:     s.formAccess(r, rightMuteServers).LogonURL == "",
+		MayClose:    s.formAccess(r, rightClose).LogonURL == "",
+		Codes:       map[string]string{},
 	}
 	for name, action := range alertActions {
 		view.Codes[name] = s.codes.issue(action.formID(formValues{"id": id}), r.RemoteAddr)
@@ -213,8 +221,9 @@ func (s *server) renderAlert(w http.ResponseWriter, r *http.Request, code int, i
 		}
 	})
 	detail, err := s.alertDetail(r.Context(), id)
+	var code int // the leader's errors arrive without their identity
 	if err != nil {
-		_, view.NoDetail = errorOutcome(err)
+		code, view.NoDetail = errorOutcome(err)
 	} else {
 		view.Detail = &detail
 	}
@@ -223,6 +232,25 @@ func (s *server) renderAlert(w http.ResponseWriter, r *http.Request, code int, i
 	}
 	search.Wait()
 
-	text, err := s.pages.Alert(view)
-	writePage(w, code, text, err)
+	parsed, _ := alert.ParseID(id) // the callers have checked it
+	if parsed.IsSummary() && code == http.StatusNotFound && len(view.Trace.Alerts) > 0 && !isSuccessor {
+		ended := view.Trace.Alerts[0]
+		if successor := successorOf(ended, view.Pipelines); successor != "" {
+			return s.alertView(r, successor, true)
+		}
+		view.Members = s.alertList(r.Context(), v1.AlertQuery{Name: ended.Name})
+	}
+	return view
+}
+
+// successorOf returns the ID of the destination's present summary for a storm of the same name, or "" unless
+// there is exactly one. A storm that grows gets a new summary for each page.
+func successorOf(ended v1.TracedAlert, pipelines []v1.Pipeline) string {
+	title := regexp.MustCompile("^" + regexp.QuoteMeta(ended.Name) + ` on [\d,]+ objects?$`)
+	pipeline, _ := lists.Find(pipelines, func(p v1.Pipeline) bool { return p.Name == ended.Pipeline })
+	storms := lists.Filter(pipeline.Summaries, func(s v1.Summary) bool { return s.Alert != ended.Alert && title.MatchString(s.Title) })
+	if len(storms) != 1 {
+		return ""
+	}
+	return storms[0].Alert
 }

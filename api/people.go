@@ -62,7 +62,7 @@ func (s *server) checkNewPerson(typed string) (name string, err error) {
 	switch {
 	case exists:
 		return name, fmt.Errorf("%w: %s", errPersonExists, name)
-	case !personName.MatchString(name):
+	case !personName.MatchString(name), strings.HasSuffix(strings.ToLower(name), " token"): // as the shared ones are called
 		return name, errPersonName
 	}
 	return name, nil

@@ -20,9 +20,11 @@ type Alert struct {
 
 	Detail   *v1.AlertDetail // the present state; nil if it is unknown
 	NoDetail *Outcome        // why it is unknown
-	Members  v1.AlertList    // a summary's alerts
-	Trace    v1.Trace
-	NoTrace  *Outcome // why the record was not searched
+	Members  v1.AlertList    // a summary's alerts; once it has ended, all of its name
+	// IsSuccessor is set if the reader has asked for an earlier summary of the same storm.
+	IsSuccessor bool
+	Trace       v1.Trace
+	NoTrace     *Outcome // why the record was not searched
 
 	MayMute, MayClose bool
 	Codes             map[string]string // the one-time code of each action
@@ -85,10 +87,10 @@ func (v alertView) Told() []toldLine {
 	})
 }
 
-// Requests returns the recent requests to change this alert in SCOM that were carried out, newest first.
+// Requests returns the recent requests to change this alert in SCOM that were needed, newest first.
 func (v alertView) Requests() []v1.SettledEntry {
 	return lists.Filter(v.Outbox.Settled, func(e v1.SettledEntry) bool {
-		return e.Alert == v.ID && e.State >= 0 && (e.Status == "done" || e.Status == "closed")
+		return e.Alert == v.ID && e.State >= 0 && !strings.HasPrefix(e.Status, "already_")
 	})
 }
 
@@ -101,9 +103,7 @@ func (v alertView) Pending() []v1.OutboxEntry {
 }
 
 // CanAcknowledge reports whether that would change anything in SCOM.
-func (v alertView) CanAcknowledge() bool {
-	return v.CanClose() && v.Head.State != alert.StateAcknowledged && v.Head.State != alert.StateResolved
-}
+func (v alertView) CanAcknowledge() bool { return v.CanClose() && alert.CanAcknowledge(v.Head.State) }
 
 // CanClose reports whether that would change anything in SCOM.
 func (v alertView) CanClose() bool { return v.Head.Count > 0 && v.Head.State != alert.StateClosed }
@@ -119,14 +119,18 @@ func (v alertView) Subject() string {
 // maxLinkedHosts keeps the address of the mute form within the limit of a request's headers.
 const maxLinkedHosts = 200
 
-// MuteURL returns the address of the full mute form, filled in for this alert.
-func (v alertView) MuteURL() string {
-	form := url.Values{"alert": {v.Head.Name}}
-	if m := v.Detail.Mute; m != nil && len(m.HostNames()) <= maxLinkedHosts {
-		form = url.Values{"alert": {m.Alert}, "host": {strings.Join(m.HostNames(), "\n")}, "object": {m.Object}}
+// MuteLink returns the link to the full mute form, filled in for this alert as far as possible.
+func (v alertView) MuteLink() link {
+	m := v.Detail.Mute
+	if m == nil || len(m.HostNames()) > maxLinkedHosts {
+		return link{Text: "Mute this name on every host…", URL: "/act/mute?" + url.Values{"alert": {v.Head.Name}}.Encode()}
 	}
-	return "/act/mute?" + form.Encode()
+	form := url.Values{"alert": {m.Alert}, "host": {strings.Join(m.HostNames(), "\n")}, "object": {m.Object}}
+	return link{Text: "Another mute…", URL: "/act/mute?" + form.Encode()}
 }
+
+// NameURL returns the address of the open alerts with the same name.
+func (v alertView) NameURL() string { return alertsURL(v1.AlertQuery{Name: v.Head.Name}) }
 
 // MemberRows returns the first page of a summary's alerts.
 func (v alertView) MemberRows() []alertRow { return v.alertRows(v.Members.Rows, v1.AlertQuery{}) }

@@ -93,7 +93,7 @@ type AlertRow struct {
 
 	Count        int `json:"count"`
 	Acknowledged int `json:"acknowledged"`
-	Muted        int `json:"muted"` // withheld by a mute from at least one destination
+	Muted        int `json:"muted"` // covered by an active mute
 	// Destinations has only those that have one of the alerts, wait for one, or have rejected one.
 	Destinations []AlertTeam `json:"destinations"`
 }
@@ -128,10 +128,11 @@ type AlertDetail struct {
 
 // AlertsChanged is the result of acknowledging or closing an alert, or the alerts of a summary.
 type AlertsChanged struct {
-	Done    int    `json:"done"`             // includes those that needed no change
-	Refused int    `json:"refused"`          // SCOM has rejected these, or they have failed again meanwhile
-	Pending int    `json:"pending"`          // these wait in the outbox
-	Reason  string `json:"reason,omitempty"` // of one refusal
+	Done      int    `json:"done"`
+	Unchanged int    `json:"unchanged"`        // these had the state already, or a later one
+	Refused   int    `json:"refused"`          // SCOM has rejected these, or they have failed again meanwhile
+	Pending   int    `json:"pending"`          // these wait in the outbox
+	Reason    string `json:"reason,omitempty"` // of one refusal
 }
 
 // SeverityWord returns a severity as people read it. SCOM's console says Critical where its API says Error.

@@ -50,7 +50,7 @@ type echo struct {
 	hash     uint64        // hash of the alert after the write, if nobody else changes it
 	from, to alert.Millis  // bounds of the write by SCOM's clock; to is zero until it finishes
 	readDate alert.Millis  // SCOM's time at the preceding read; zero if unknown
-	isNews   bool          // see Request.IsNews
+	isNews   bool          // see Request.IsFromPage
 }
 
 func (e *echoStore) init() {
@@ -77,7 +77,7 @@ func (e *echoStore) begin(snap snapshot, q Request, state uint8, account string)
 		account:  account,
 		hash:     e.hashOf(withFields(a, q.Fields)),
 		readDate: snap.serverDate,
-		isNews:   q.IsNews,
+		isNews:   q.IsFromPage,
 		from:     snap.serverDate.Add(-echoClockTolerance),
 	}
 }

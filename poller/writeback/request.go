@@ -21,8 +21,9 @@ type Request struct {
 	// Such a request never overrides a change made in SCOM (conditional.go). If it fails, it is
 	// skipped, and not parked (set aside for an operator).
 	Conditional bool
-	// IsNews is set if the request comes from no destination. Its result is then no echo.
-	IsNews bool
+	// IsFromPage is set if a person has pressed a button on the alert's page. If it fails, it is skipped
+	// too, because the page says why. Its result is no echo, because no destination knows of it.
+	IsFromPage bool
 	// InDoubt is set if a leader has begun to write the request, or may have.
 	InDoubt bool
 	// SeenModified is the alert's LastModified just before a leader last began to write the
@@ -65,7 +66,7 @@ const (
 	RequestDone        Outcome = iota + 1 // SCOM has carried the request out
 	RequestAlreadyDone                    // no write was needed, or the alert to close is unknown to SCOM
 	RequestRejected                       // the request has failed for good, and is set aside for an operator
-	RequestSkipped                        // a Conditional request, or a close that came too late, was not carried out
+	RequestSkipped                        // it was not carried out, and needs no operator
 )
 
 // Outbox is the replicated queue of requests to SCOM. It is valid for one term of leadership. Reads

@@ -99,8 +99,6 @@ func TestThePageLives_Slow(t *testing.T) {
 			}
 		}
 		b.Load(n1.URL+"/settings", 360)
-		var unfolded bool
-		b.Eval(`document.querySelector("details").open = true`, &unfolded)
 		// A line of code stays one line, which scrolls inside its block, and its indentation leaves room for it.
 		var lines, shown, indent float64
 		b.Eval(`document.querySelector("pre").textContent.trimEnd().split("\n").length`, &lines)
@@ -123,13 +121,13 @@ func TestThePageLives_Slow(t *testing.T) {
 	part("by keyboard", func(t *testing.T) {
 		b.Load(n1.URL+"/", 1920)
 		var stops []string
-		for range 12 {
+		for range 9 {
 			b.Press("\t")
 			var stop string
 			b.Eval(`(e => (e.textContent || e.name) + ": " + getComputedStyle(e).outlineStyle)(document.activeElement)`, &stop)
 			stops = append(stops, strings.TrimSuffix(stop, ": solid"))
 		}
-		want := "Skip to the content, scomconnector, Overview, Alerts, Mutes, History, Destinations, SCOM, Cluster, Settings, Help, q"
+		want := "Skip to the content, scomconnector, Overview, Alerts, Mutes, History, Destinations, System, q"
 		if got := strings.Join(stops, ", "); got != want {
 			t.Errorf("Tab leads to %s, want %s, each with an outline", got, want)
 		}
@@ -171,7 +169,7 @@ func TestThePageLives_Slow(t *testing.T) {
 		rig.Await(t, "n2 leads", 10*time.Second, n2.IsLeader)
 		b.Load(n1.URL+"/", 1920)
 		b.AwaitTrue("the page tells", 20*time.Second, leaderIs("n2"))
-		b.Click(`nav a[href="/cluster"]`)
+		b.Click(`nav a[href="/system"]`)
 		b.Click(`a[href="/maintenance?node=n1&action=leave"]`)
 		b.Fill("#token", "s3cret")
 		b.Click(`form[aria-labelledby=order] button`)

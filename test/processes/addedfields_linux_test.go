@@ -29,10 +29,10 @@ var fieldChanges = []struct {
 	{map[string]any{"Name": "webhook", "Type": "webhook"}, ""},
 	{map[string]any{"Name": "mapped", "Type": "webhook", "Mapping": map[string]string{"key": "event.signature", "text": "event.description"}}, ""},
 	{map[string]any{"Name": "apex", "Type": "apex-aiops", "ApiKey": "plain:simulated"}, ""},
-	{map[string]any{"Name": "servicenow", "Type": "servicenow", "ApiKey": "plain:simulated"}, ""},
-	{map[string]any{"Name": "pagerduty", "Type": "pagerduty", "RoutingKey": "plain:simulatedRoutingKey0123456789abc"}, ""},
-	{map[string]any{"Name": "alertmanager", "Type": "alertmanager"}, "+annotations.scom_destination"},
-	{map[string]any{"Name": "slack", "Type": "slack"}, ""},
+	{map[string]any{"Name": "servicenow", "Type": "servicenow", "ApiKey": "plain:simulated"}, "~records.additional_info"},
+	{map[string]any{"Name": "pagerduty", "Type": "pagerduty", "RoutingKey": "plain:simulatedRoutingKey0123456789abc"}, "~links.href ~links.text"},
+	{map[string]any{"Name": "alertmanager", "Type": "alertmanager"}, "+annotations.page_url +annotations.scom_destination"},
+	{map[string]any{"Name": "slack", "Type": "slack"}, "~blocks ~text"},
 }
 
 // The last release sends an alert. After the upgrade, this one sends a second alert that differs only in its id and times.

@@ -85,8 +85,8 @@ func upgradeNodeByNode(t *testing.T, p *rig.Testbed) {
 	p.StopFlowAndVerify(0)
 }
 
-// The last release leads an upgraded standby, and is then killed. Both releases have the same format,
-// so each follows the other, and passes requests on to it.
+// The last release leads an upgraded standby, and is then killed. The standby leads, and adds a person.
+// At that new kind of command, the other nodes stop until they are upgraded.
 func TestEitherReleaseLeadsInTheMiddleOfAnUpgrade_Slow(t *testing.T) {
 	inShapes(t, rig.LastRelease, func(t *testing.T, p *rig.Testbed) {
 		older := p.Procs[0]
@@ -98,18 +98,38 @@ func TestEitherReleaseLeadsInTheMiddleOfAnUpgrade_Slow(t *testing.T) {
 				p.RunCommand("mute", "--host", hosts, "--alert", "muted by "+pr.ID, "--for", "1h", "--yes", "--url", pr.URL)
 			}
 		}
-		muteThrough(newer)
+		code, said := rig.RunProgram(t, nil, "mute", "--host", "sql07", "--for", "1h", "--yes", "--url", newer.URL)
+		if code != 1 || !strings.Contains(said, older.URL) {
+			t.Errorf("the standby exits with %d, want a refusal that names the leader:\n%s", code, said)
+		}
+		muteThrough(older)
 		closes := closesWait(p, 10)
 
 		older.Kill()
 		p.AwaitDeliveriesBy(newer)
+		p.RunCommand("people", "add", "alice", "--yes", "--url", newer.URL)
 		older.Start()
-		agreed(p)
-		muteThrough(older)
+		leftBehind := slices.Delete(slices.Clone(p.Procs), 1, 2)
+		for _, pr := range leftBehind {
+			if strings.HasSuffix(t.Name(), "etcd") { // there it ignores the new kind of key
+				agreed(p)
+				must(t, pr.Stop())
+			} else {
+				awaitStopAtNewFormat(p, pr)
+			}
+		}
+		p.AwaitDeliveriesBy(newer)
 		closesDone(p, closes)
 
+		for _, pr := range leftBehind {
+			pr.Executable = ""
+			pr.Start()
+		}
+		p.AwaitAssembled()
+		muteThrough(newer)
 		p.RunCommand("transfer", "--to", older.ID, "--yes", "--url", newer.URL)
 		p.AwaitDeliveriesBy(older)
+		p.RunCommand("people", "remove", "alice", "--yes", "--url", older.URL)
 		mutes, err := client.New(older.URL, "").Mutes(t.Context())
 		if err != nil || len(mutes) != 4 || slices.ContainsFunc(mutes, func(m v1.Mute) bool { return len(m.HostNames()) == 0 }) {
 			t.Errorf("got the mutes %+v and the error %v, want four with their hosts", mutes, err)

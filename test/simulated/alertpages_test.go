@@ -32,6 +32,9 @@ type visitor struct {
 func (v visitor) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	r.Header.Set("Accept", "text/html")
+	if r.Method == http.MethodPost {
+		r.Header.Set("Origin", "http://"+r.URL.Host)
+	}
 	return (&http.Transport{DialContext: v.net.Dialer(phoneHost), DisableKeepAlives: true}).RoundTrip(r)
 }
 
@@ -115,7 +118,9 @@ func TestThePersonOnCallActsFromAMessageUntilTheyAreRemoved(t *testing.T) {
 
 		v.textHas(mainText(alice.read(alice.client.Get(link))), "Critical", "sql07.example.net: Sales <b>", "Open in SCOM")
 		v.expectState(id, 0)
-		v.textHas(alice.press(link, "acknowledge"), "The alert is acknowledged in SCOM.", "Acknowledged by Alice Smith")
+		acknowledge := alice.button(link, "acknowledge")
+		v.pass(11 * time.Minute) // longer than a form's code lasts
+		v.textHas(mainText(alice.read(alice.client.PostForm(link, acknowledge))), "The alert is acknowledged in SCOM.", "Acknowledged by Alice Smith")
 		v.expectState(id, 249)
 		history := v.group.History(id)
 		v.textHas(history[len(history)-1].Comments, "Acknowledged by Alice Smith")
@@ -124,6 +129,10 @@ func TestThePersonOnCallActsFromAMessageUntilTheyAreRemoved(t *testing.T) {
 		v.await("the Secondary leads", time.Minute, func() bool { return v.leader() == "secondary" })
 		link = strings.Replace(link, origin("primary"), origin("secondary"), 1)
 		v.textHas(alice.press(link, "mute"), "Muted until", "by Alice Smith")
+		v.pass(time.Second)
+		if got := v.rowsOf("secondary", "/alerts?state=muted"); len(got) != 1 {
+			v.t.Errorf("got %q, want the alert among the muted ones", got)
+		}
 
 		closeButton := alice.button(link, "close")
 		removed, err := v.operator("secondary").RemovePerson(v.t.Context(), "alice smith")
@@ -147,42 +156,69 @@ func TestACloseOnAPageSaysWhatSCOMDid(t *testing.T) {
 		w.textHas(w.pressOnAlert("secondary", "/alerts/"+unhealthy, "close"), "The alert is not closed.", "SCOM has refused")
 		w.textHas(w.pressOnAlert("secondary", "/alerts/"+rule, "close"), "The alert is closed in SCOM.")
 		w.awaitDelivered(time.Minute) // unlike a close from Moogsoft, this one is news there
-		if s := w.status("primary"); s.Verdict.Level != v1.OK {
-			w.t.Errorf("got %+v, want OK: the person has read the refusal", s.Verdict)
-		}
 
 		w.consoles[0].SetFaults(scomtest.Faults{Status: http.StatusServiceUnavailable})
-		w.textHas(w.pressOnAlert("secondary", "/alerts/"+late, "close"), "not closed yet", "the request is saved")
+		for _, id := range []string{late, unhealthy} {
+			w.textHas(w.pressOnAlert("secondary", "/alerts/"+id, "close"), "not closed yet", "the request is saved")
+		}
 		w.consoles[0].Heal()
 		w.pass(10 * time.Minute)
 		w.expectState(late, scomtest.Closed)
 		w.expectState(unhealthy, 0)
+		if page := mainText(w.get("secondary", "/alerts/"+unhealthy)); strings.Count(page, "Not set to Closed") != 2 {
+			w.t.Errorf("got %s, want both refusals", page)
+		}
+		if s := w.status("primary"); s.Verdict.Level != v1.OK {
+			w.t.Errorf("got %+v, want OK: a person cannot remove a parked request", s.Verdict)
+		}
 	})
 }
 
-func TestAnOldPageDoesNotReopenAClosedAlert(t *testing.T) {
+func TestALateAcknowledgementUndoesNoLaterState(t *testing.T) {
 	inWorld(t, site{settings: quick}, func(w *world) {
-		id := w.group.Raise(offline("Sales"))
+		closed, resolved := w.group.Raise(offline("Sales")), w.group.Raise(offline("HR"))
 		w.awaitDelivered(time.Minute)
-		local, link := visitor{w, w.operator("primary").HTTP}, origin("primary")+"/alerts/"+id
+		local, link := visitor{w, w.operator("primary").HTTP}, origin("primary")+"/alerts/"+closed
 		acknowledge := local.button(link, "acknowledge")
-		w.group.SetState(id, scomtest.Closed, onCall)
-		w.textHas(mainText(local.read(local.client.PostForm(link, acknowledge))), "has ended already")
-		w.pass(time.Minute)
-		w.expectState(id, scomtest.Closed)
+		w.group.SetState(closed, scomtest.Closed, onCall)
+		w.textHas(mainText(local.read(local.client.PostForm(link, acknowledge))), "left unchanged")
+
+		w.consoles[0].SetFaults(scomtest.Faults{Status: http.StatusServiceUnavailable})
+		w.textHas(w.pressOnAlert("primary", "/alerts/"+resolved, "acknowledge"), "the request is saved")
+		w.group.SetState(resolved, 254, onCall)
+		w.consoles[0].Heal()
+		w.pass(10 * time.Minute)
+		w.expectState(closed, scomtest.Closed)
+		w.expectState(resolved, 254)
 	})
 }
 
-func TestASummarysPageActsOnItsAlerts(t *testing.T) {
-	atPagerDuty(t, nil, site{}, func(v *vendorSite) {
+func TestASummarysLinkActsOnItsStormAlsoAfterItHasGrown(t *testing.T) {
+	atPagerDuty(t, nil, site{nodes: 2}, func(v *vendorSite) {
 		ids := v.raiseStorm(40)
 		v.pass(v.hold + time.Minute)
-		_, summary, _ := strings.Cut(v.incidentTitled(heartbeatName + " on 30 objects").Links[0], ":8085")
-		v.textHas(v.pressOnAlert("primary", summary, "acknowledge"), "30 alerts are acknowledged in SCOM.")
+		_, first, _ := strings.Cut(v.incidentTitled(heartbeatName + " on 30 objects").Links[0], ":8085")
+		ids = append(ids, v.raiseStorm(8, func(a *scomtest.Alert) {
+			a.PrincipalName = "new" + a.PrincipalName
+			a.ObjectID = "1" + a.ObjectID[1:]
+		})...)
+		v.pass(3 * time.Minute)
 		held := v.held(ids)
-		for _, id := range ids {
-			v.expectState(id, map[bool]int{true: 249}[slices.Contains(held, id)])
-		}
+		v.group.SetState(held[0], 250, onCall)
+
+		page := v.get("secondary", first)
+		v.textHas(mainText(page), "has replaced the one in your message", "Summary of 38 open alerts")
+		second := regexp.MustCompile(`action="(/alerts/[^"]+)"`).FindStringSubmatch(page)[1]
+		v.textHas(v.pressOnAlert("secondary", second, "acknowledge"), "37 alerts are acknowledged in SCOM.", "1 alert is left unchanged")
+		byName := ids[slices.IndexFunc(ids, func(id string) bool { return !slices.Contains(held, id) })]
+		v.expectState(byName, 0)
+		v.expectState(held[0], 250)
+		v.expectState(held[1], 249)
+
+		v.closeAll(held)
+		v.pass(10 * time.Minute)
+		v.textHas(mainText(v.get("secondary", first)), "has ended", "Still open with this name")
+		v.textHas(v.get("secondary", first), byName)
 	})
 }
 

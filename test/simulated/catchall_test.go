@@ -315,8 +315,8 @@ func TestAnAlertThatWentToItsTeamIsDeliveredAndFoundByThatTeam_Slow(t *testing.T
 			t.Errorf("got the warnings %q, want %s", got, warning)
 		}
 		page := s.get("primary", "/alerts?destination=iis&severity=Error&from=1h")
-		if !strings.Contains(page, "1 alert of severity Critical for destination iis.") || strings.Contains(page, "Site is slow") {
-			t.Errorf("the page does not show only the team's Critical alert:\n%s", page)
+		if !strings.Contains(page, "1 alert of severity Critical for destination iis since") || strings.Contains(page, "Site is slow") {
+			t.Errorf("the page does not show only the team's Critical alert:\n%s", mainText(page))
 		}
 	})
 }

@@ -109,8 +109,8 @@ func TestAnOperatorMutesAndEndsOnAStandbysPages(t *testing.T) {
 		}
 		w.pass(time.Minute)
 		found := w.get("secondary", "/alerts?state=muted")
-		if !strings.Contains(found, strings.ToLower(held)) || strings.Contains(found, strings.ToLower(sent)) {
-			t.Errorf("got %s, want only the muted alert", mainText(found))
+		if !strings.Contains(found, strings.ToLower(held)) || !strings.Contains(found, strings.ToLower(sent)) {
+			t.Errorf("got %s, want both alerts of the host", mainText(found))
 		}
 
 		list := w.get("secondary", "/mutes")

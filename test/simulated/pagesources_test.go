@@ -22,7 +22,7 @@ var anyTag = regexp.MustCompile(`<[^>]*>`)
 func (w *world) page(id string) string {
 	w.t.Helper()
 	body := ""
-	for _, path := range []string{"/", "/destinations", "/scom", "/cluster"} {
+	for _, path := range []string{"/", "/destinations", "/system"} {
 		_, part, _ := strings.Cut(w.get(id, path), `<div id="live"`)
 		body += "<div" + part
 	}
@@ -141,7 +141,7 @@ var sources = map[string]source{
 		w.pass(10 * time.Second)
 		w.raise(25)
 	}, "OK", []string{
-		wording.AllFiltered.Fill(wording.Facts{Subject: "default", Time: anyText, Count: anyCount}), "Examples, newest first",
+		wording.AllFiltered.Fill(wording.Facts{Subject: "default", Time: anyText, Count: anyCount}),
 	},
 		func(w *world) {
 			w.change("secondary", `"Filter": "category == 'no such category'", `, "")
@@ -163,7 +163,7 @@ func TestThePageTellsOfEverySource_Slow(t *testing.T) {
 				w.formed()
 				node := "primary"
 				first := w.page(node)
-				if !strings.Contains(first, levelOnPage("OK")) || !strings.Contains(first, "default Up to date") {
+				if !strings.Contains(first, levelOnPage("OK")) || !strings.Contains(first, "Moogsoft Up to date") {
 					t.Fatalf("at first the page says %s", first)
 				}
 				s.harm(w)

@@ -262,7 +262,7 @@ func TestAChatIsToldOfAStormWithin90Seconds_Slow(t *testing.T) {
 			lines = slices.DeleteFunc(lines, func(line string) bool {
 				return !strings.Contains(line, " "+word+": Health Service Heartbeat Failure on srv0")
 			})
-			unlinked := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return slices.Contains(links, linkTo(id)) })
+			unlinked := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return slices.Contains(links, origin("primary")+"/alerts/"+id) })
 			if len(lines) != len(ids) || len(unlinked) > 0 || len(v.messages()) > maxMessages[name] {
 				v.t.Fatalf("%d of %d alerts are told as %s in %d messages, and %d have no link", len(lines), len(ids), word, len(v.messages()), len(unlinked))
 			}

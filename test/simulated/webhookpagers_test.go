@@ -240,7 +240,7 @@ func TestJiraNtfyAndTheChatsKeepAnAlertsTextPlainAndWithinLimits_Slow(t *testing
 			v.t.Fatalf("got %d messages, want 2; the status: %s", len(shown), v.status("primary").Verdict.Text)
 		}
 		first := shown[0]
-		if first.Markup || len(first.Mentions) > 0 || !slices.Contains(first.Links, linkTo(id)) ||
+		if first.Markup || len(first.Mentions) > 0 || !slices.Contains(first.Links, origin("primary")+"/alerts/"+id) ||
 			!strings.Contains(first.Text, "on sql01.emea.contoso.com: C:") {
 			v.t.Errorf("got %+v, want plain text with the host, the object and a link", first)
 		}

@@ -149,7 +149,7 @@ func toWritebackRequest(r state.CloseRequest) writeback.Request {
 		InDoubt:      r.InDoubt,
 		SeenModified: r.SeenModified,
 		Conditional:  syncback.IsRequestID(r.ID),
-		IsNews:       strings.HasPrefix(r.ID, PageRequestPrefix),
+		IsFromPage:   strings.HasPrefix(r.ID, PageRequestPrefix),
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/delivery"
+	"scomconnector/cmd/daemon/mute"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
@@ -39,6 +40,7 @@ type Delivery interface {
 	MutedAlerts() []alert.ID
 	UntoldAlerts() []alert.ID
 	MuteList() []v1.Mute
+	CommonMutes() *mute.Set
 }
 
 // Alerts implements api.Alerts. It is safe for concurrent use.
@@ -138,9 +140,11 @@ func (a *Alerts) build(session delivery.Session) (*snapshot, error) {
 	items := make([]item, len(rows))
 	s.items = make([]*item, len(rows))
 	var unpacked alert.Alert
+	mutes, now := a.delivery.CommonMutes(), time.Now()
 	for i, row := range rows {
 		row.Unpack(&unpacked)
 		items[i] = item{index: i, row: row, name: unpacked.Name, raisedAt: alert.MillisOf(unpacked.TimeAdded), severity: unpacked.Severity}
+		items[i].isMuted = mutes != nil && mutes.LastPeriod(&unpacked, now).End.After(now)
 		s.items[i] = &items[i]
 		s.byID[row.ID] = &items[i]
 	}
@@ -148,7 +152,7 @@ func (a *Alerts) build(session delivery.Session) (*snapshot, error) {
 	running, done := a.delivery.AcquirePipelines()
 	defer done()
 	s.addTeams(cfg, running)
-	s.mark(a.delivery.MutedAlerts(), func(it *item) { it.isMuted = true })
+	s.mark(a.delivery.MutedAlerts(), func(it *item) { it.isMuted = true }) // also by a mute of one destination
 	s.mark(a.delivery.UntoldAlerts(), func(it *item) { it.isUntold = true })
 	s.sortAndGroup()
 	s.searchTexts = sync.OnceValue(s.makeSearchTexts)

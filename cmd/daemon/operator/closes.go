@@ -174,8 +174,8 @@ func resultStatusOf(e state.CompletedRequest) string {
 	case state.RequestDone:
 		return done
 	case state.RequestAlreadyDone:
-		isSkippedForSyncBack := syncback.IsRequestID(e.Request.ID) && e.Reason != ""
-		if isSkippedForSyncBack || e.Reason == alert.SkippedFailedAgain {
+		isNeverParked := syncback.IsRequestID(e.Request.ID) || strings.HasPrefix(e.Request.ID, delivery.PageRequestPrefix)
+		if isNeverParked && e.Reason != "" || e.Reason == alert.SkippedFailedAgain {
 			return "skipped"
 		}
 		return "already_" + done
