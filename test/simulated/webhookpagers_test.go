@@ -297,7 +297,7 @@ func (v *vendorSite) webhookMessages() []publishertest.Message {
 	switch {
 	case v.jira != nil:
 		for _, a := range v.jira.Alerts() {
-			all = append(all, publishertest.Message{Text: a.Message, Links: []string{a.Details["link"]}, Markup: a.Markup})
+			all = append(all, publishertest.Message{Text: a.Message, Links: []string{a.Details["page"], a.Details["link"]}, Markup: a.Markup})
 		}
 	case v.ntfy != nil:
 		for _, n := range v.ntfy.Notifications() {
