@@ -17,7 +17,7 @@ import (
 var update = flag.Bool("update", false, "rewrite the golden files")
 
 // statusPages show the status alone.
-var statusPages = []string{"/", "/destinations", "/scom", "/cluster"}
+var statusPages = []string{"/", "/destinations", "/system"}
 
 // showAt is the page at this address of a node with this status.
 func showAt(t testing.TB, s v1.Status, path string) string {

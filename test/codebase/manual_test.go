@@ -293,7 +293,7 @@ func TestTheManualsCommandsWork(t *testing.T) {
 				args = append(args, "--node", node)
 			}
 			setsMute := args[0] == "mute" && slices.Contains(args, "--for")
-			if what == "cursors rewind" || setsMute {
+			if what == "cursors rewind" || what == "people add" || what == "people remove" || setsMute {
 				args = append(args, "--yes")
 			}
 			ran[line] = true

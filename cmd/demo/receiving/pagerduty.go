@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"scomconnector/poller/alert"
-	"scomconnector/publisher/normalise"
 	"scomconnector/publisher/publishertest"
 )
 
@@ -60,9 +59,11 @@ func entryOfIncident(incident publishertest.Incident) entry {
 	}
 	id, err := alert.ParseID(e.AlertID)
 	for _, url := range incident.Links {
-		label := normalise.LinkLabel(id, err != nil)
-		if strings.HasSuffix(url, "/alerts/"+e.AlertID) {
-			label = normalise.PageLabel
+		label := "Open in SCOM"
+		if err != nil { // an alarm
+			label = "Open the status page"
+		} else if strings.HasSuffix(url, "/alerts/"+id.String()) {
+			label = "Details and actions"
 		}
 		e.Links = append(e.Links, link{Label: label, URL: url})
 	}
