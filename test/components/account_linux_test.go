@@ -9,7 +9,7 @@ import (
 )
 
 // Root can read every file, so check has to test them as the service's account. Each cure that is printed is carried out.
-func TestCheckTestsFilesAsTheServicesAccount(t *testing.T) {
+func TestCheckTestsFilesAsTheServicesAccount_Slow(t *testing.T) {
 	d := newDebian(t)
 	d.put(packed(t, newerPackage, "deb"), "root/newer.deb")
 	d.do(`dpkg -i newer.deb && scomconnector init --primary localhost --scom 127.0.0.1 --scom-user 'CONTOSO\svc' --lam https://127.0.0.1/events --out nodes`)
