@@ -87,7 +87,8 @@ func (v alertView) Told() []toldLine {
 	})
 }
 
-// Requests returns the recent requests to change this alert in SCOM that were needed, newest first.
+// Requests returns the recent requests to change this alert, newest first. It leaves out those that
+// SCOM already satisfied.
 func (v alertView) Requests() []v1.SettledEntry {
 	return lists.Filter(v.Outbox.Settled, func(e v1.SettledEntry) bool {
 		return e.Alert == v.ID && e.State >= 0 && !strings.HasPrefix(e.Status, "already_")
@@ -102,10 +103,10 @@ func (v alertView) Pending() []v1.OutboxEntry {
 	return lists.Filter(v.Outbox.Entries, func(e v1.OutboxEntry) bool { return e.Alert == v.ID })
 }
 
-// CanAcknowledge reports whether that would change anything in SCOM.
+// CanAcknowledge reports whether an acknowledgement would change anything in SCOM.
 func (v alertView) CanAcknowledge() bool { return v.CanClose() && alert.CanAcknowledge(v.Head.State) }
 
-// CanClose reports whether that would change anything in SCOM.
+// CanClose reports whether the alert is open, or the summary holds an open alert.
 func (v alertView) CanClose() bool { return v.Head.Count > 0 && v.Head.State != alert.StateClosed }
 
 // Subject names what the buttons change.
