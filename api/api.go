@@ -75,10 +75,8 @@ type Records interface {
 	// Trace returns the outcomes and timelines of the alerts that match q. Its error may wrap
 	// ErrTooManySearches, ErrInvalidQuery or ErrNoRecord.
 	Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error)
-	// History summarises the delivery of the last days, without History.Hour.
+	// History summarises the delivery of the last days.
 	History() v1.History
-	// LastHour counts the outcomes of the last hour's changes.
-	LastHour(ctx context.Context) v1.HistoryHour
 	// Minutes calls each for every recorded minute, oldest first, until each returns an error.
 	Minutes(each func(v1.HistoryMinute) error) error
 }

@@ -119,8 +119,6 @@ func (*node) SendOpen(_ context.Context, o v1.OpenOrder) (v1.OpenSent, error) {
 
 func (n *node) History() v1.History { return n.past }
 
-func (n *node) LastHour(context.Context) v1.HistoryHour { return n.past.Hour }
-
 // List has one row, which is named after the filter's text.
 func (*node) List(q v1.AlertQuery) v1.AlertList {
 	row := v1.AlertRow{Alert: "5d0c6c2e", Name: "open " + q.Text, Count: 1, Standing: v1.StandingPaged}

@@ -38,10 +38,8 @@ func (s *server) historyPage(w http.ResponseWriter, r *http.Request) {
 	writePage(w, http.StatusOK, text, err)
 }
 
-func (s *server) history(w http.ResponseWriter, r *http.Request) {
-	history := s.deps.Records.History()
-	history.Hour = s.deps.Records.LastHour(r.Context())
-	writeJSON(w, http.StatusOK, history)
+func (s *server) history(w http.ResponseWriter, _ *http.Request) {
+	writeJSON(w, http.StatusOK, s.deps.Records.History())
 }
 
 // historyColumns is the header row of the CSV.

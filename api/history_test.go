@@ -48,11 +48,6 @@ func night() v1.History {
 		{From: minute(600), To: minute(560), Level: v1.Degraded, Seconds: 2400, Why: "SCOM console scom1 was too slow", Late: 31, DelaySeconds: 91},
 	}
 	h.Faults[0].Causes = []v1.HistoryCause{{From: minute(80), Why: h.Faults[0].Why}, {From: minute(70), Why: "Authentication to SCOM failed"}}
-	h.Hour = v1.HistoryHour{
-		Known: true, Read: 899, Changes: 899, MedianDelaySeconds: new(0.5),
-		Delivered: 512, HeldBack: 291, NothingNew: 96, Late: 214, To: []v1.HistoryCount{{What: "lam1 (default)", Count: 512}},
-		By: []v1.HistoryCount{{What: `priority != "Low"`, Count: 262}, {What: "not inMaintenance", Count: 29}}, Quiet: []v1.HistoryCount{{What: "only the repeat count", Count: 89}, {What: "our own closes", Count: 7}},
-	}
 	return h
 }
 
@@ -152,7 +147,6 @@ func TestTheHistoryShowsTextsAsTexts(t *testing.T) {
 	for i := range past.Faults {
 		past.Faults[i].Why, past.Faults[i].Causes = evil, []v1.HistoryCause{{Why: evil}, {Why: evil}}[:i%3]
 	}
-	past.Hour.By[0].What, past.Hour.To[0].What = evil, evil
 	h := (&node{status: healthy(), past: past}).handler("")
 	for _, path := range []string{"/", "/history", "/history?as=part"} {
 		if page := ask(h, "GET", path).Body.String(); strings.Contains(page, "<script>") || strings.Contains(page, "\u202e") || strings.Contains(page, " style=") {

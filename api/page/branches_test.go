@@ -194,7 +194,6 @@ func generateHistory(g *templatetest.Generator) v1.History {
 	h := v1.History{
 		Time:  g.Now,
 		Since: g.Now.Add(-templatetest.Pick(g, time.Hour, 72*time.Hour)),
-		Hour:  templatetest.Generate[v1.HistoryHour](g),
 	}
 	h.Spans = []v1.HistorySpan{{From: h.Since, To: g.Now, Level: v1.OK}}
 	for age := templatetest.Pick(g, 0, time.Hour); age > 0; age -= 15 * time.Minute {

@@ -20,7 +20,6 @@ type History struct {
 	// Faults are the faults of the last 8 days: first those that stopped delivery, then the others.
 	// Each group is sorted newest first.
 	Faults []HistoryFault `json:"faults"`
-	Hour   HistoryHour    `json:"hour"` // outcomes of the last hour's changes
 }
 
 // HistorySpan is a period in which neither the health (Level) nor the leaders changed.
@@ -61,38 +60,6 @@ type HistoryFault struct {
 type HistoryCause struct {
 	From time.Time `json:"from"` // the minute in which the cause appeared
 	Why  string    `json:"why"`
-}
-
-// HistoryHour counts the outcomes of the last hour's alert changes. A change counts once for each
-// destination.
-type HistoryHour struct {
-	Known      bool           `json:"known"` // the counts are valid: the responding node could read its record of alerts
-	More       bool           `json:"more"`  // the hour had too many changes to count, so the counts are lower bounds
-	Read       int            `json:"read"`  // sum of the next six fields
-	Delivered  int            `json:"delivered"`
-	HeldBack   int            `json:"heldBack"` // filtered out
-	Muted      int            `json:"muted,omitempty"`
-	NothingNew int            `json:"nothingNew"` // not sent, because the destination needed no update
-	Parked     int            `json:"parked"`     // rejected, and kept for an operator
-	Waiting    int            `json:"waiting"`    // not delivered yet
-	Late       int            `json:"late"`       // the part of Delivered that was over a minute late; see MedianDelaySeconds
-	To         []HistoryCount `json:"to"`         // Delivered, by the server that accepted the change
-	By         []HistoryCount `json:"by"`         // HeldBack, by the part of the Filter that excluded the change
-	Quiet      []HistoryCount `json:"quiet"`      // NothingNew, by reason
-	// HeldFrom counts the changes that were filtered out, by destination.
-	HeldFrom []HistoryCount `json:"heldFrom,omitempty"`
-	// Changes counts each change once, however many destinations there are.
-	Changes int `json:"changes"`
-	// MedianDelaySeconds is the median time from a change in SCOM to its delivery. Like Late, it
-	// ignores changes that predate the history, those of a pipeline's first read, and the closes of
-	// vanished alerts. It is nil if no others were delivered.
-	MedianDelaySeconds *float64 `json:"medianDelaySeconds,omitempty"`
-}
-
-// HistoryCount is one labelled share of a total in HistoryHour.
-type HistoryCount struct {
-	What  string `json:"what"` // the label, such as a server or a reason
-	Count int    `json:"count"`
 }
 
 // HistoryMinute is one minute of the history, as a row of the CSV export.

@@ -50,8 +50,8 @@ type TraceQuery struct {
 	From time.Time `json:"from,omitzero"`
 	To   time.Time `json:"to,omitzero"`
 	What string    `json:"what,omitempty"` // one of Traces; empty means any outcome
-	// Destination limits the result to the alerts that this destination selects, or that have the
-	// outcome What there.
+	// Destination limits the result to this destination. Without Text or What, it also leaves out
+	// the alerts that the destination does not select.
 	Destination string `json:"destination,omitempty"`
 	Severity    string `json:"severity,omitempty"` // one of Severities; empty means any
 	// Open limits the result to open alerts, without SCOM's events.

@@ -18,8 +18,10 @@ func newTraceCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "trace [TEXT...]",
 		Short: "find an alert: delivered, filtered out or late, and why",
-		Long: `Finds alerts and shows their outcome at each destination: delivered, not delivered or unconfirmed, with
-the recorded cause. TEXT is part of a host, alert name or object, or an alert ID from SCOM, in any letter case. *
+		Long: `Finds alerts and shows their outcome at each destination that selects them: delivered, not delivered or
+unconfirmed, with the recorded cause. If no destination selects an alert, it shows why.
+
+TEXT is part of a host, alert name or object, or an alert ID from SCOM, in any letter case. *
 matches any text, and all words must match. A time such as 02:10, 2:10 PM or 2026-01-31T02:10 searches 30 minutes
 before and after it. Times are in this terminal's time zone. A search by ID also reads the alert's description from
 SCOM, and a summary's ID lists the alerts that it holds. The command works on any node.
@@ -39,8 +41,9 @@ Exit code: 0 if the search ran, even if nothing matched.`,
 	from := flags.String("from", "", "`TIME` search from this time: "+typedtime.PastForms)
 	to := flags.String("to", "", "`TIME` search up to this time")
 	outcome := flags.String("what", "", "`OUTCOME` filter by one of the outcomes above")
+	destination := flags.String("destination", "", "`NAME` explain only this destination, even if it does not select an alert")
 	return readCommand(cmd, func(ctx context.Context, t terminal, n *nodeClient, text string) error {
-		query := v1.TraceQuery{Text: text, What: cmp.Or(outcomeAliases[*outcome], *outcome)}
+		query := v1.TraceQuery{Text: text, Destination: *destination, What: cmp.Or(outcomeAliases[*outcome], *outcome)}
 		if query.What != "" && !slices.Contains(v1.Traces, query.What) {
 			return usageError{fmt.Errorf("--what %q: must be one of %s", clip(query.What, 40), strings.Join(v1.Traces, ", "))}
 		}
@@ -60,7 +63,7 @@ Exit code: 0 if the search ran, even if nothing matched.`,
 			}
 			*f.at = at.UTC()
 		}
-		if query.Text == "" && query.What == "" && query.From.IsZero() && query.To.IsZero() {
+		if query.Text == "" && !query.HasLimits() {
 			return usageError{fmt.Errorf(
 				"trace needs something to search for: part of a host, alert name or object, an ID, a time, or --last")}
 		}

@@ -41,7 +41,7 @@ func printTrace(t terminal, found v1.Trace, all bool) {
 	}
 	fmt.Fprintf(t.out, "\n%s", wrapTraceText(found.Searched, 0))
 	if !all && slices.ContainsFunc(found.Alerts, func(a v1.TracedAlert) bool { return len(a.Steps) > 0 }) {
-		fmt.Fprint(t.out, " --all shows every step.")
+		fmt.Fprint(t.out, " --all shows every destination and step.")
 	}
 	fmt.Fprintln(t.out)
 }
@@ -50,6 +50,10 @@ func printTrace(t terminal, found v1.Trace, all bool) {
 // first outcome is the most urgent, and labels the title, unless the alert has no pager.
 func printTracedAlert(t terminal, lines []v1.TracedAlert, all bool) {
 	first := &lines[0]
+	// Why a pager does not select an alert matters only if no pager does.
+	if isRouted := first.Fate != v1.TracedHeld && !first.NoPager; isRouted && !all {
+		lines = lists.Filter(lines, func(line v1.TracedAlert) bool { return line.Fate != v1.TracedHeld })
+	}
 	label := ""
 	if first.NoPager {
 		printTraceLine(t, "No pager", first.Title())
@@ -71,15 +75,12 @@ func printTracedAlert(t terminal, lines []v1.TracedAlert, all bool) {
 			label = word
 		}
 		group := lists.Filter(lines, func(line v1.TracedAlert) bool { return line.Word == word })
-		switch isForOtherTeams := i > 0 && group[0].Fate == v1.TracedHeld; {
-		case all || len(group) <= maxExplained:
+		if all || len(group) <= maxExplained {
 			printExplanations(t, label, group, all)
-		case isForOtherTeams:
-			printTraceLine(t, label, "At "+destinationsInWords(group)+".")
-		default:
-			printExplanations(t, label, group[:1], false)
-			printTraceLine(t, "", "The outcome is the same at "+destinationsInWords(group[1:])+".")
+			continue
 		}
+		printExplanations(t, label, group[:1], false)
+		printTraceLine(t, "", "The outcome is the same at "+destinationsInWords(group[1:])+".")
 	}
 }
 

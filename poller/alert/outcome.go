@@ -50,13 +50,19 @@ const (
 	OutcomeAwaitsFailure
 	OutcomeCloseOmitted // the change is a close, and the setting CloseUrl is "none"
 	OutcomeSummarised   // the alert is held back, and the summary whose ID is Change.Detail stands for it
+	OutcomeUnanswered   // a request with the event got no clear response, so the event may have arrived
+
+	// OutcomeGap marks a time before which entries of a node may be missing, for the reason in
+	// Change.Detail. OutcomeRecordStopped marks an orderly stop, which leaves no gap.
+	OutcomeGap
+	OutcomeRecordStopped
 )
 
 // CanRecur reports whether the same version may get this outcome again each time it is read.
 func (f Outcome) CanRecur() bool {
 	switch f {
 	case OutcomeFiltered, OutcomeOverCapacity, OutcomeSendRequested, OutcomeNotNew,
-		OutcomeAcknowledged, OutcomeMuted, OutcomeAwaitsFailure, OutcomeSummarised:
+		OutcomeAcknowledged, OutcomeMuted, OutcomeAwaitsFailure, OutcomeSummarised, OutcomeUnanswered:
 		return true
 	}
 	return false

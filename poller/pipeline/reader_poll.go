@@ -81,7 +81,6 @@ func (r *reader) releaseMemory(poll *mirror.Polled) {
 func (r *reader) onServerDate(poll *mirror.Polled) {
 	p := r.pipeline
 	if resp := poll.Response; resp.ServerDate != 0 {
-		p.shared.observeAhead(poll.Ahead)
 		p.metrics.clockOffset.Set(-poll.Ahead.Seconds())
 		p.live.setWarning(warnNoDate, "")
 	} else if p.live.setWarning(warnNoDate,

@@ -420,6 +420,7 @@ func (s *sender) newPost(ctx context.Context, events []alert.Event) func() respo
 	return func() response {
 		defer done()
 		delivery := s.pipeline.sink.Publish(ctx, events, options)
+		s.recordUnanswered(events, delivery)
 		return response{events: events, delivery: delivery, lastMerge: options.LastMerge}
 	}
 }

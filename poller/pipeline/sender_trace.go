@@ -27,6 +27,21 @@ func (s *sender) recordDelivered(e *alert.Event, endpoint, receipt string, scomN
 	s.pipeline.record.AddChange(c)
 }
 
+// recordUnanswered records the events that may have arrived without a confirmation. Any goroutine may
+// call it.
+func (s *sender) recordUnanswered(events []alert.Event, delivery alert.Delivery) {
+	for _, i := range delivery.Unconfirmed {
+		if e := &events[i]; e.Kind == "" {
+			s.pipeline.record.AddChange(alert.Change{
+				Version: e.Version,
+				Facts:   e.Facts,
+				Outcome: alert.OutcomeUnanswered,
+				At:      alert.MillisOf(time.Now()),
+			})
+		}
+	}
+}
+
 // recordUnneeded records an event that turned out to be unnecessary, such as a precautionary close
 // of an alert that the destination does not have.
 func (s *sender) recordUnneeded(e *alert.Event, scomNow, localNow alert.Millis) {

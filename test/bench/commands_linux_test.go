@@ -169,7 +169,9 @@ func (s *teamSite) recordClosedAlerts() {
 			s.recordChange(week, &batch[i], batch[i].TimeAdded, alert.StateNew)
 			s.recordChange(week, &batch[i], batch[i].LastModified, alert.StateClosed)
 		}
-		week.Flush(ctx)
+		if err := week.Flush(ctx); err != nil {
+			s.b.Fatal(err)
+		}
 	}
 	stop()
 	writer.Wait()

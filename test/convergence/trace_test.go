@@ -22,19 +22,18 @@ func (s *site) checkTrace(n *node, a *alert) {
 			continue
 		}
 		_, received := d.state(d.key(a))
-		// A cluster that starts empty is a new installation, and doubts nothing from before its destinations were added. One that was
-		// restored from snapshots looks restarted, and trusts its state for an alert that the settings exclude.
-		since := s.emptied
-		if line.Fate == v1.TracedHeld || line.Word == "Skipped" {
-			since = s.dataLost
+		// A cluster that starts empty is a new installation, and doubts nothing from before its destinations were added.
+		// An alert that waits may be in a post that has no response yet.
+		until := asked
+		if line.Fate == v1.TracedWaiting {
+			until = asked.Add(-time.Minute)
 		}
-		before := slices.DeleteFunc(slices.Clone(received), func(e event) bool { return !e.at.Before(asked) || !e.at.After(since) })
+		before := slices.DeleteFunc(slices.Clone(received), func(e event) bool { return !e.at.Before(until) || !e.at.After(s.emptied) })
 		switch {
 		case line.Delivery == v1.DeliveryConfirmed && !a.hasVersion(received, line.Delivered),
 			line.LatestDelivery == v1.DeliveryConfirmed && !a.hasVersion(received, line.Latest):
 			s.fail(a.name, "trace on %s claims a delivery of %s that %s lacks: %+v", n.id, a.name, d.host, line)
-		case s.aheadUnseen(a):
-		case line.Fate == v1.TracedHeld && s.behindUnseen(a):
+		case s.looksYoungerThanAGap(a):
 		case line.Delivery == v1.DeliveryNone && len(before) > 0,
 			line.LatestDelivery == v1.DeliveryNone && !a.groomed && a.hasVersion(before, line.Latest):
 			s.fail(a.name, "trace on %s denies a delivery of %s to %s: %+v", n.id, a.name, d.host, line)
@@ -42,22 +41,11 @@ func (s *site) checkTrace(n *node, a *alert) {
 	}
 }
 
-// aheadUnseen reports whether the alert has a time from a clock that was ahead, and no running node may have seen by how much. Then
-// nothing shows that it is older than a gap in the record.
-func (s *site) aheadUnseen(a *alert) bool {
+// looksYoungerThanAGap reports whether the alert has a time from a clock that was ahead, and a node has failed before that time.
+func (s *site) looksYoungerThanAGap(a *alert) bool {
 	return slices.ContainsFunc(a.versions, func(v version) bool {
-		return v.LastModified.After(v.at) && slices.ContainsFunc(s.steps, func(st step) bool {
-			return st.behind > 0 && st.at.After(v.at) && s.nodeFaults.overlap(span{st.at, time.Now()})
-		})
+		return v.LastModified.After(v.at) && s.nodeFaults.overlap(span{v.at, v.LastModified})
 	})
-}
-
-// behindUnseen reports whether the alert's last change has a time from before the first start, because the clock was set back, and a
-// crash may have lost the record of its earlier changes. Then it looks like an alert that has not changed since the destination began.
-func (s *site) behindUnseen(a *alert) bool {
-	last := a.now()
-	looksUnchanged := last.at.After(s.began) && last.LastModified.Before(s.began)
-	return looksUnchanged && s.nodeFaults.overlap(span{a.versions[0].at, time.Now()})
 }
 
 // hasVersion reports whether v is one of the events. The close of a groomed alert has no time of its own.
@@ -103,27 +91,6 @@ func TestTraceDoesNotDenyAChangeThatAlertmanagerGetsWithARepeat(t *testing.T) {
 		s.do(setState(acknowledged), a)
 		s.pass(2 * overdue)
 		s.checkTrace(s.nodes[0], a)
-	})
-}
-
-// By its time the alert is younger than the restore, and no running pipeline has seen the clock that gave it this time.
-func TestTraceRemembersThatSCOMsClockWasAhead(t *testing.T) {
-	story(t, []*dialect{lam}, func(s *site, to []destination) {
-		s.stepClock(10 * time.Minute)
-		s.backUp(nil)
-		a := s.delivered()
-		s.kill(s.nodes[0])
-		s.fade(a)
-		s.setConsole(scomtest.Faults{Latency: time.Second}) // so that its first entry is younger than the restore, too
-		s.startAfter(0, s.nodes[0], oldData)
-		s.pass(moment)
-		s.stepClock(-10 * time.Minute)
-		apply(func(_ *site, d *destination) { d.shortText = true })(s) // restarts the pipeline
-		s.pass(moment)
-		s.expect(to[0], a, "open")
-		if line := s.traced(a); line.Delivery != v1.DeliveryUnconfirmed {
-			s.fail(a.name, "got %+v, want %s", line, v1.DeliveryUnconfirmed)
-		}
 	})
 }
 

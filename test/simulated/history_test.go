@@ -2,7 +2,6 @@ package simulated
 
 import (
 	"encoding/json"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,7 +10,6 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
-	"scomconnector/test/rig"
 	"scomconnector/test/testmain"
 )
 
@@ -71,9 +69,6 @@ func TestEveryNodeKnowsHowTheNightWent_Slow(t *testing.T) {
 			if delivered != 5+4+3 || filtered != 1 {
 				t.Errorf("%s: %d delivered and %d filtered out, want 12 and 1", node, delivered, filtered)
 			}
-			if c := h.Hour; c.Known && c.Read != c.Delivered+c.HeldBack+c.NothingNew+c.Parked+c.Waiting {
-				t.Errorf("%s: the last hour does not add up: %+v", node, c)
-			}
 			page := w.get(node, "/history")
 			for _, want := range []string{"Uptime ", "4 alerts late by up to ", "; caught up", "Moogsoft (HTTP 502)"} {
 				if !strings.Contains(page, want) {
@@ -83,35 +78,6 @@ func TestEveryNodeKnowsHowTheNightWent_Slow(t *testing.T) {
 			if table := w.get(node, "/history?format=csv"); strings.Count(table, ",stopped,") < 27 || strings.Count(table, "\n") < 60 {
 				t.Errorf("%s: the table is\n%s", node, table)
 			}
-		}
-	})
-}
-
-// What is filtered out for days is one count, and the last hour adds up.
-func TestTheLastHourAddsUp_Slow(t *testing.T) {
-	testmain.SkipUnlessReal(t)
-	inWorld(t, site{settings: `"SendRepeatCounts": false,` + noLow}, func(w *world) {
-		w.await("it leads", 10*time.Second, func() bool { return w.leader() == "primary" })
-		ids := w.raise(5)
-		w.awaitDelivered(time.Minute)
-		w.lowly("sql01.contoso.com")
-		w.pass(10 * time.Minute)
-		w.group.Repeat(ids[0])
-		w.pass(2 * time.Minute)
-		got := w.past("primary").Hour
-		if got.Read != 7 || got.Delivered != 5 || got.HeldBack != 1 || got.NothingNew != 1 || len(got.By) != 1 || got.By[0].What != `priority != "Low"` || len(got.To) != 1 || got.To[0].What != "lam1 (default)" {
-			t.Errorf("got %+v", got)
-		}
-		w.pass(rig.ScaledSize(5 * time.Hour))
-		h := w.past("primary")
-		filtered := 0
-		for _, s := range h.Slots {
-			filtered += s.HeldBack
-		}
-		// The first second may have been sampled between the election and the start of the term.
-		h.Faults = slices.DeleteFunc(h.Faults, func(f v1.HistoryFault) bool { return f.From.Equal(h.Since) && f.Seconds == 1 })
-		if filtered != 1 || h.Hour.Read != 0 || len(h.Faults) != 0 {
-			t.Errorf("after some reconciles it was filtered out %d times; %+v, %+v", filtered, h.Hour, h.Faults)
 		}
 	})
 }
@@ -136,23 +102,6 @@ func TestTheHistoryCountsWithoutARecord(t *testing.T) {
 		}
 		if delivered != 5 || filtered != 2 {
 			t.Errorf("%d delivered and %d filtered out, want 5 and 2", delivered, filtered)
-		}
-	})
-}
-
-func TestAnAlertOnHoldWaitsOnlyUntilItIsSentOrSpared(t *testing.T) {
-	withRecipe(t, printedRecipe(t, "chat"), site{}, func(v *vendorSite) {
-		lasting, brief := v.group.Raise(diskFull), v.group.Raise(diskFull)
-		v.pass(10 * time.Second)
-		v.group.Repeat(lasting)
-		v.group.SetState(brief, 255, onCall)
-		v.pass(time.Minute)
-		if h := v.past("primary").Hour; h.Waiting != 1 || h.NothingNew != 3 {
-			t.Errorf("got %+v, want 1 change that waits, and 3 that are not sent", h)
-		}
-		v.pass(v.hold)
-		if h := v.past("primary").Hour; h.Waiting != 0 {
-			t.Errorf("got %+v after the hold, want none that waits", h)
 		}
 	})
 }

@@ -253,7 +253,6 @@ func TestTraceFollowsAnAlertThroughItsMutes_Slow(t *testing.T) {
 		w.textHas(w.traced(brief, brief, "Ended while muted"), "It ended in SCOM during mute `"+short.ID)
 		w.textHas(w.traced(urgent, urgent, "Delivered late"), "at the request of", "mute `"+short.ID)
 		w.textHas(w.traced(open, open, "Delivered"), "after its mute ended.", "It was held back by mute `"+short.ID+"`, and sent when that ended.")
-		w.textHas(w.get("primary", "/api/v1/history"), `"waiting":0,"late":1,`) // the one that was sent by order
 	})
 }
 

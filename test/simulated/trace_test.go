@@ -295,7 +295,7 @@ func TestWhyWasNobodyWoken_Slow(t *testing.T) {
 			}, "Not recorded",
 			"Delivery to Moogsoft is unconfirmed: no acceptance is recorded. The record has no entry for it at this destination. The cluster state " +
 				"shows its change of TT as handled: delivered, parked or skipped. " +
-				"The record of primary is complete only since TT, so an earlier delivery cannot be ruled out.",
+				"The record begins only at TT.",
 		},
 		"SCOM refuses to close it": {
 			"", func(w *world) (string, string) {

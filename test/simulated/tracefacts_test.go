@@ -71,13 +71,6 @@ func TestTraceFindsAllThatWaitsForASlowDestination(t *testing.T) {
 		if err != nil || len(got.Alerts)+got.More != len(ids) || !strings.Contains(got.Now, "hook has a backlog") {
 			t.Errorf("got %q, %q, %v", got.Summary, got.Now, err)
 		}
-		deliveries := map[string]int{}
-		for _, id := range ids {
-			deliveries[w.trace("primary", id).Alerts[0].Delivery]++
-		}
-		if deliveries[v1.DeliveryUnconfirmed] != 5 || deliveries[v1.DeliveryNone] != 35 {
-			t.Errorf("got %v, want one batch unconfirmed and the rest not delivered", deliveries)
-		}
 		l.SetFaults(publishertest.Faults{})
 		w.pass(time.Minute)
 	})
@@ -118,7 +111,7 @@ func TestTraceDeniesNothingAcrossAGap(t *testing.T) {
 		}
 		w.start("secondary")
 		w.pass(time.Minute)
-		w.checkLine("primary", id, "default", v1.DeliveryUnconfirmed, "complete only since")
+		w.checkLine("primary", id, "default", v1.DeliveryUnconfirmed, "began with an empty data folder")
 		w.checkLine("primary", w.lowly("sql08.contoso.com"), "default", v1.DeliveryNone)
 	})
 }

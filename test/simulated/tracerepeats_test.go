@@ -1,7 +1,6 @@
 package simulated
 
 import (
-	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
@@ -219,13 +218,6 @@ func TestTraceOfFailuresThatAWindowDrops_Slow(t *testing.T) {
 		v.expectTrace(paged, v1.WordDelivered, "The mute ended at TT. The rule's next failure")
 		v.expectTrace(rule, "Dropped by mute", "It was held back by the weekly mute `window-1`", "when the rule fails again")
 		v.serves("primary", "/alerts/"+rule, "Dropped by mute")
-		var history v1.History
-		if err := json.Unmarshal([]byte(v.get("primary", "/api/v1/history")), &history); err != nil {
-			v.t.Fatal(err)
-		}
-		if history.Hour.Muted != 1 || history.Hour.Waiting != 0 {
-			v.t.Errorf("got %+v, want one muted change, and none that waits", history.Hour)
-		}
 
 		v.repeatAfter(0, rule)
 		v.expectTrace(rule, v1.WordDelivered, "Before that, it was held back by the weekly mute `window-1`")

@@ -2,7 +2,6 @@ package trace
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"strings"
 	"sync"
@@ -60,29 +59,9 @@ func (r *Recorder) Observe(status *v1.Status, assessment health.Assessment, lead
 // historyCache holds the last result of History, which an open page requests every second. The zero
 // value is ready to use.
 type historyCache struct {
-	mu          sync.Mutex // guards the fields below, and is held while they are rebuilt
-	history     v1.History
-	sample      history.Sample // the latest sample when history was built
-	hour        v1.HistoryHour
-	hourBuiltAt time.Time
-}
-
-// isStale reports whether a cached result must be built again. It is kept for between a second and a
-// minute, the longer the more it costs to build.
-func isStale(builtAt time.Time, maxAge time.Duration) bool {
-	return time.Since(builtAt).Abs() >= min(max(maxAge, time.Second), time.Minute)
-}
-
-// LastHour implements api.Records.
-func (r *Recorder) LastHour(ctx context.Context) v1.HistoryHour {
-	cache := &r.historyCache
-	cache.mu.Lock()
-	defer cache.mu.Unlock()
-	if isStale(cache.hourBuiltAt, time.Duration(cache.hour.Read)*time.Second/100) {
-		cache.hourBuiltAt = time.Now().UTC()
-		cache.hour = r.lastHour(context.WithoutCancel(ctx), cache.hourBuiltAt) // other callers share the result
-	}
-	return cache.hour
+	mu      sync.Mutex // guards the fields below, and is held while they are rebuilt
+	history v1.History
+	sample  history.Sample // the latest sample when history was built
 }
 
 // History implements api.Records, and summarises the last 8 days. A change of state shows at once.
@@ -91,8 +70,9 @@ func (r *Recorder) History() v1.History {
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
 	now := time.Now().UTC()
-	historyMaxAge := min(now.Sub(cache.history.Since)/time.Hour, 10) * time.Second
-	if last := r.history.LastSample(); last != cache.sample || isStale(cache.history.Time, historyMaxAge) {
+	// The longer the history is, the more it costs to build.
+	maxAge := min(max(now.Sub(cache.history.Since)/time.Hour, 1), 10) * time.Second
+	if last := r.history.LastSample(); last != cache.sample || now.Sub(cache.history.Time).Abs() >= maxAge {
 		cache.history = r.buildHistory(now, last.Level)
 		cache.sample = last
 	}

@@ -7,7 +7,6 @@ import (
 
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/trace/history"
-	"scomconnector/cmd/settings"
 )
 
 // A page must not say that all is well below a banner that says otherwise.
@@ -38,24 +37,6 @@ func TestAYoungHistoryHasFinerSlots(t *testing.T) {
 			if h.FineMinutes != c.minutes || len(h.FineSlots) != c.slots || len(h.Slots) != 96 || c.slots > 0 && h.FineSlots[0].HeldBack != 1 {
 				t.Errorf("after %v: got %d slots, and fine ones of %d minutes: %+v; want %d of %d", c.age, len(h.Slots), h.FineMinutes, h.FineSlots, c.slots, c.minutes)
 			}
-		}
-	})
-}
-
-func TestTheLastHourCountsAChangeOnceAndHasItsMedianDelay(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := newMember(t, "primary")
-		stop := m.run(t)
-		one, other := m.ForPipeline(usual, 1), m.ForPipeline(settings.Destination{Name: "chat", Stream: settings.StreamAlerts}, 1)
-		<-time.After(10 * time.Minute)
-		for id, delay := range []time.Duration{time.Second, 2 * time.Second, 5 * time.Minute} {
-			deliver(one, byte(id+1), delay)
-			deliver(other, byte(id+1), delay)
-		}
-		stop()
-		h := m.LastHour(t.Context())
-		if h.Changes != 3 || h.Read != 6 || h.Late != 2 || h.MedianDelaySeconds == nil || *h.MedianDelaySeconds != 2 {
-			t.Errorf("got %+v, want 3 changes, 6 outcomes, 2 of them late, and a median of 2 s", h)
 		}
 	})
 }

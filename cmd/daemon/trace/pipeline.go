@@ -225,9 +225,3 @@ func (p *PipelineRecorder) RecordSendRequest(request state.SendRequest) {
 		p.recorder.record.Append(record.Entry{Change: change, Pipeline: p.pipeline})
 	}
 }
-
-// WrapSink wraps the pipeline's sink, so that searches can see posts whose result is not in the
-// record yet.
-func (p *PipelineRecorder) WrapSink(s pipeline.Sink) pipeline.Sink {
-	return tracedSink{Sink: s, pipeline: p.pipeline, posts: &p.recorder.posts}
-}

@@ -33,11 +33,11 @@ type Config struct {
 type Recorder struct {
 	Config
 	state        *state.State
-	cache        *record.Cache  // prevents duplicate entries, and holds titles
-	record       *record.Record // nil if the node keeps no record
-	history      *history.Store // kept on a witness too
+	cache        *record.Cache             // prevents duplicate entries, and holds titles
+	record       *record.Record            // nil if the node keeps no record
+	records      map[string]*record.Record // all that are copied between nodes, by name
+	history      *history.Store            // kept on a witness too
 	copies       copyProgress
-	posts        postTracker
 	ownFilters   ownFilters
 	historyCache historyCache
 }
@@ -61,10 +61,11 @@ func New(cfg Config) *Recorder {
 			Log:       cfg.Log.Named("record"),
 			DiskFull:  r.diskSpaceWarning,
 		})
+		r.records = map[string]*record.Record{"trace": r.record}
 	}
 	r.history = history.Open(historyDir, node.NodeID, cfg.Log.Named("history"))
 
-	recordCall.Serve(cfg.Peers, r.serveRecord)
+	recordsCall.Serve(cfg.Peers, r.serveRecords)
 	historyCall.Serve(cfg.Peers, r.serveHistory)
 	return r
 }

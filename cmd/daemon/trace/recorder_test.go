@@ -47,7 +47,6 @@ func (m *member) Request(ctx context.Context, _ string, request []byte) ([]byte,
 }
 
 func (*member) AcquirePipelines() ([]*pipeline.Pipeline, func()) { return nil, func() {} }
-func (*member) SCOMAhead() time.Duration                         { return 0 }
 func (*member) AlertSource() (mirror.Source, error)              { return nil, errors.New("nothing runs") }
 func (*member) SCOMClient() (*scom.Client, error)                { return nil, errors.New("nothing runs") }
 
@@ -93,20 +92,6 @@ func TestAnAlertIsTracedOnTheNodeThatDidNotDeliverIt(t *testing.T) {
 	})
 }
 
-// The answer is kept for a while and shown to everybody, so a reader who closes the page too soon must not cut it short.
-func TestAReaderWhoLeavesCutsNoHistoryShort(t *testing.T) {
-	m := newMember(t, "primary")
-	deliver(m.ForPipeline(usual, 1), 1, 0)
-	deliver(m.ForPipeline(usual, 1), 2, 0)
-	m.run(t)()
-	gone, leave := context.WithCancel(t.Context())
-	leave()
-	m.LastHour(gone)
-	if h := m.LastHour(t.Context()); h.Delivered != 2 || h.More {
-		t.Errorf("got %+v", h)
-	}
-}
-
 // A new destination gets all open alerts, however old. Only a change after its beginning can be late.
 func TestWhatANewDestinationGetsFirstIsNotLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -124,8 +109,8 @@ func TestWhatANewDestinationGetsFirstIsNotLate(t *testing.T) {
 		for _, minute := range m.history.Minutes(time.Now().Add(-3*time.Hour), time.Now().Add(time.Minute)) {
 			late += minute.Late
 		}
-		if h := m.LastHour(t.Context()); h.Delivered != 2 || h.Late != 1 || late != 1 {
-			t.Errorf("the record has %d delivered and %d late, the history %d late; want 2, 1 and 1", h.Delivered, h.Late, late)
+		if late != 1 {
+			t.Errorf("got %d late deliveries, want 1", late)
 		}
 	})
 }

@@ -43,8 +43,6 @@ type Delivery interface {
 	// AlertSource returns that connection as the pipelines use it, with the same hosts in the
 	// alerts.
 	AlertSource() (mirror.Source, error)
-	// SCOMAhead returns the most that SCOM's clock has been ahead of this node's.
-	SCOMAhead() time.Duration
 }
 
 // Tracer serves searches from the Recorder's data and from the running pipelines. It implements
@@ -72,8 +70,8 @@ func NewTracer(
 		Recorder: r, settings: inUse, mutes: mutes, delivery: delivery, status: status,
 		searches: make(chan struct{}, maxSearches),
 	}
-	unrecordedCall.Serve(r.Peers, func(ctx context.Context, req unrecordedRequest) (unrecordedState, error) {
-		return t.localUnrecorded(ctx, req.Words), nil
+	unrecordedCall.Serve(r.Peers, func(_ context.Context, req unrecordedRequest) (unrecordedState, error) {
+		return t.localUnrecorded(req.Words), nil
 	})
 	lookupCall.Serve(r.Peers, func(ctx context.Context, req lookupRequest) (explain.LookupResult, error) {
 		return t.serveLookup(ctx, req), nil
@@ -105,11 +103,7 @@ func (t *Tracer) Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
 	inputs.LiveState = t.gatherLiveState(ctx, query.Words())
 	searchCtx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
-	return explain.Explain(query, inputs, func(q record.Query) record.SearchResult {
-		found := t.record.Search(searchCtx, q)
-		found.Coverage.Missing = t.staleCopies()
-		return found
-	}), nil
+	return explain.Explain(query, inputs, func(q record.Query) record.SearchResult { return t.record.Search(searchCtx, q) }), nil
 }
 
 // Title returns an alert's name, host and object, and serves as a health.Titles. It prefers the

@@ -28,7 +28,6 @@ func (t *Tracer) traceInputs(ctx context.Context) explain.Inputs {
 		DownServers:     status.NextTries,
 		Entry:           t.state.Entry,
 		Leaderless:      status.Leader == "",
-		IsPair:          len(status.Members) == 2,
 		ParkedKey:       func(pipeline string, id alert.ID) (string, bool) { return parkedKey(t.state, pipeline, id) },
 		Summarised:      func(id alert.ID) []v1.SummarisedAlert { return t.summarisedAlerts(ctx, id) },
 		Lookup:          func(id alert.ID) explain.LookupResult { return t.lookup(ctx, lookupRequest{Key: id.String()}) },

@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"scomconnector/cluster/rpc"
 	"scomconnector/cmd/daemon/trace/explain"
 	"scomconnector/cmd/daemon/trace/record"
-	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 )
 
@@ -31,24 +29,14 @@ type unrecordedRequest struct {
 	Words []string `json:"words,omitempty"` // the search terms
 }
 
-// unrecordedState holds a node's posts and queued changes, which its record does not have yet.
+// unrecordedState holds a node's queued changes, which its record does not have yet.
 type unrecordedState struct {
-	Posts       []explain.Post         `json:"posts"`
 	Waiting     []explain.QueuedChange `json:"waiting"`
 	MoreWaiting bool                   `json:"moreWaiting"`
-	// CompleteFor is how long the record and Posts have been free of gaps. It is zero, or nearly
-	// so, if they have a gap now. It is a duration so that the nodes' clocks need not agree.
-	CompleteFor time.Duration `json:"complete"`
-	SCOMAhead   time.Duration `json:"ahead"` // the most that SCOM's clock has been ahead of this node's
 }
 
-// localUnrecorded returns this node's unrecorded state for a search. It flushes the record last, so
-// that the record has any change that left the queues in the meantime.
-func (t *Tracer) localUnrecorded(ctx context.Context, words []string) unrecordedState {
-	ctx, cancel := context.WithTimeout(ctx, gatherTimeout)
-	defer cancel()
-
-	state := unrecordedState{SCOMAhead: t.delivery.SCOMAhead()}
+// localUnrecorded returns this node's unrecorded state for a search.
+func (t *Tracer) localUnrecorded(words []string) (state unrecordedState) {
 	query := record.Query{Words: words}
 	running, done := t.delivery.AcquirePipelines()
 	for _, p := range running {
@@ -82,60 +70,28 @@ func (t *Tracer) localUnrecorded(ctx context.Context, words []string) unrecorded
 	if state.MoreWaiting {
 		state.Waiting = state.Waiting[:maxWaiting]
 	}
-
-	id, err := alert.ParseID(strings.Join(words, " "))
-	if err != nil {
-		id = alert.ID{}
-	}
-	var postsCompleteSince time.Time
-	state.Posts, postsCompleteSince = t.posts.list(id)
-	state.CompleteFor = min(time.Since(t.record.Flush(ctx)), time.Since(postsCompleteSince))
 	return state
 }
 
-// gatherLiveState collects the unrecorded state of every node that may have delivered, and brings
-// the copies of their records up to date.
+// gatherLiveState collects the queued changes of every node. It then brings the record up to date, so
+// that the record has any change that has left the queues in the meantime.
 func (t *Tracer) gatherLiveState(ctx context.Context, words []string) explain.LiveState {
 	ctx, cancel := context.WithTimeout(ctx, gatherTimeout)
 	defer cancel()
 	var live explain.LiveState
 	var mu sync.Mutex // guards live
-	add := func(node string, state unrecordedState) {
+	add := func(state unrecordedState) {
 		mu.Lock()
 		defer mu.Unlock()
-		live.Posts = append(live.Posts, state.Posts...)
 		live.Waiting = append(live.Waiting, state.Waiting...)
 		live.MoreWaiting = live.MoreWaiting || state.MoreWaiting
-		live.SCOMAhead = max(live.SCOMAhead, state.SCOMAhead)
-		gap := explain.Gap{Node: node}
-		if state.CompleteFor > 0 {
-			gap.Until = time.Now().Add(-state.CompleteFor)
-		}
-		live.Gaps = append(live.Gaps, gap)
 	}
 
-	var wg sync.WaitGroup
-	for _, m := range t.otherRecordingMembers() {
-		if !m.InContact() {
-			add(m.NodeID, unrecordedState{})
-			continue
-		}
-		wg.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, gatherTimeout*2/3) // the rest is for this node's disk
-			defer cancel()
-			state, err := unrecordedCall.Request(ctx, t.Peers, m.NodeID, unrecordedRequest{words})
-			for more := true; more && err == nil; {
-				more, err = t.copyRecord(ctx, m.NodeID)
-			}
-			if err != nil {
-				state.CompleteFor = 0
-			}
-			add(m.NodeID, state)
-		})
-	}
-	wg.Wait()
-
-	add(t.Node.NodeID, t.localUnrecorded(ctx, words))
-	slices.SortFunc(live.Gaps, func(a, b explain.Gap) int { return cmp.Compare(a.Node, b.Node) })
+	add(t.localUnrecorded(words))
+	live.Missing = t.catchUp(ctx, func(ctx context.Context, member string) error {
+		state, err := unrecordedCall.Request(ctx, t.Peers, member, unrecordedRequest{words})
+		add(state)
+		return err
+	})
 	return live
 }

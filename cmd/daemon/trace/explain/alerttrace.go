@@ -223,6 +223,9 @@ func (s *alertTrace) findKeyEntries() {
 			s.sendRequest = e
 			continue
 		}
+		if e.Outcome == alert.OutcomeUnanswered { // it decides nothing
+			continue
+		}
 		filteredOrMuted := e.Outcome == alert.OutcomeFiltered || isMuted(e)
 		if !filteredOrMuted {
 			s.sendRequest = nil

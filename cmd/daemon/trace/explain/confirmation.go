@@ -131,83 +131,38 @@ func (s *alertTrace) hasResponse(v alert.Version) bool {
 }
 
 // unconfirmedReason returns why the destination may have received a version whose LastModified is
-// oldest or later, although no receipt is recorded. It returns "" if that can be ruled out. began
-// is SCOM's time before which no such version existed, or zero if that is unknown.
+// oldest or later, although no receipt is recorded. It returns "" if no reason is known. began is
+// SCOM's time before which no such version existed, or zero if that is unknown.
 func (s *alertTrace) unconfirmedReason(began, oldest alert.Millis) string {
-	if reason := s.postUncertainty(oldest); reason != "" {
-		return reason
-	}
-
-	// from becomes the earliest time at which a delivery could have happened.
-	from := began.Add(-s.SCOMAhead)
-	if v := s.Entry(s.dest.Pipeline, s.id).Last; len(s.entries) == 0 && v.IsConfirmed() &&
-		v.LastModified >= oldest {
+	from := began // the earliest time at which a delivery could have happened
+	if v := s.Entry(s.dest.Pipeline, s.id).Last; len(s.entries) == 0 && v.IsConfirmed() && v.LastModified >= oldest {
 		from = 0 // an entry is missing, regardless of the times
 	}
 	for i := range s.allEntries {
-		e := &s.allEntries[i]
-		if e.LastModified < oldest {
-			continue
+		switch e := &s.allEntries[i]; {
+		case e.LastModified < oldest:
+		case e.Outcome == alert.OutcomeUnanswered && e.Pipeline == s.dest.Pipeline:
+			return "A request that contained it got no clear response, so it may have arrived."
+		case e.IsReceipt() && e.Pipeline != s.dest.Pipeline && !s.isConfigured(e.Pipeline):
+			return "It was sent to the removed destination " + destinationName(e.Pipeline) + ", which may be the same receiver."
+		default:
+			from = min(from, e.At) // SCOM's clock may be ahead
 		}
-		if e.IsReceipt() && e.Pipeline != s.dest.Pipeline && !s.isConfigured(e.Pipeline) {
-			return sentToRemoved(e.Pipeline)
-		}
-		from = min(from, e.At)
 	}
-	if s.found.StoppedAt != 0 || s.found.CorruptBlocks > 0 {
-		return "Part of the record was not searched."
-	}
-
-	// An unreachable node of a pair may lead too, with a state of its own.
-	mayHaveSecondLeader := s.IsPair && slices.ContainsFunc(s.Gaps, func(g Gap) bool { return g.Until.IsZero() })
-	if s.excludedFromTheStart() && !s.endedUnrecorded() && !mayHaveSecondLeader && !s.changedUnrecorded() {
-		return ""
-	}
-
 	if !s.existedEarlier() {
 		from = max(from, s.dest.AddedAt.Add(time.Millisecond))
 	}
-	return s.gapUncertainty(from)
-}
 
-// postUncertainty returns why a post that the record lacks may have delivered a version whose
-// LastModified is oldest or later. It returns "" if there is no such post.
-func (s *alertTrace) postUncertainty(oldest alert.Millis) string {
-	for _, p := range s.Posts {
-		if p.Version.ID != s.id || p.Version.LastModified < oldest {
-			continue
-		}
-		// A post does not say which version of the settings named its pipeline, so both an unknown
-		// version (0) and the earliest (1) are tried.
-		switch name := s.currentName(p.Pipeline, 0); {
-		case name != s.dest.Pipeline && s.currentName(p.Pipeline, 1) != s.dest.Pipeline:
-			if !s.isConfigured(name) {
-				return sentToRemoved(name)
-			}
-		case !p.InLastBatch:
-			return "A request that contained it got no clear response, so it may have arrived."
-		case !s.hasReceipt(p.Version):
-			return "It is in the batch that is being sent."
-		}
-	}
-	return ""
-}
-
-// gapUncertainty describes a gap in a node's record that could hide a delivery since from, or
-// returns "".
-func (s *alertTrace) gapUncertainty(from alert.Millis) string {
-	for _, g := range s.Gaps {
-		if g.Until.IsZero() {
-			return "The current record of " + g.Node + " is not available."
-		}
-		if until := alert.MillisOf(g.Until); from <= until {
-			text := fmt.Sprintf("The record of %s is complete only since %s, so an earlier delivery cannot be ruled out.",
-				g.Node, s.formatTime(until))
-			if s.lookupResult != nil && s.lookupResult.FailureReason != "" {
-				text += " " + human.Sentence(withReason("SCOM could not be checked", s.lookupResult.FailureReason))
-			}
-			return text
-		}
+	switch coverage := &s.found.Coverage; {
+	case s.found.StoppedAt != 0 || s.found.CorruptBlocks > 0:
+		return "Part of the record was not searched."
+	case len(s.Missing) > 0:
+		return "The current record of " + s.Missing[0].Node + " is not available."
+	case coverage.LastGap.At != 0 && from <= coverage.LastGap.At:
+		gap := &coverage.LastGap
+		return fmt.Sprintf("The record of %s has a gap before %s: %s.", gap.Node, s.formatTime(gap.At), gap.Detail)
+	case from <= alert.MillisOf(coverage.Since):
+		return "The record begins only at " + s.formatTime(alert.MillisOf(coverage.Since)) + "."
 	}
 	return ""
 }
@@ -218,49 +173,4 @@ func (s *alertTrace) existedEarlier() bool {
 	// lateThreshold allows for a difference between the nodes' clocks.
 	hasEarlierEntry := len(s.entries) > 0 && s.entries[0].At.Add(lateThreshold) < s.dest.AddedAt
 	return s.dest.Restored || hasEarlierEntry
-}
-
-// excludedFromTheStart reports whether an open alert is excluded, has not changed since before the
-// destination was added, and was not sent according to the cluster state. Unlike the record, that
-// state has no gaps from restarts and failovers. But it forgets closed alerts, so it proves nothing
-// about an alert that has changed.
-//
-// A change goes unnoticed if SCOM's clock was set back to before the destination was added, and a
-// crash has lost the entries of the earlier versions.
-func (s *alertTrace) excludedFromTheStart() bool {
-	// After SCOM's clock was set back, the latest version may look the oldest.
-	newest := max(s.raisedAt, s.latest.LastModified)
-	for i := range s.allEntries {
-		newest = max(newest, s.allEntries[i].LastModified)
-	}
-
-	// An Acknowledged alert was New before, and may have paged then.
-	acknowledged := s.lastDecision != nil && s.lastDecision.Outcome == alert.OutcomeAcknowledged
-	unchanged := s.latest.State != alert.StateClosed && !acknowledged && newest < max(s.dest.AddedAt, s.dest.Floor)
-	handled := s.Entry(s.dest.Pipeline, s.id).Last.Exists()
-	return s.excluded && s.stream == streamAlerts && unchanged && !handled && !s.Leaderless && !s.existedEarlier()
-}
-
-// endedUnrecorded reports whether a destination has accepted the latest version, but the cluster
-// state no longer lists the alert for it. The state forgets closed alerts, so it then proves
-// nothing about the other destinations either.
-func (s *alertTrace) endedUnrecorded() bool {
-	return slices.ContainsFunc(s.allEntries, func(e record.Entry) bool {
-		return e.IsReceipt() && e.Version == s.latest && !s.Entry(e.Pipeline, s.id).Last.Exists()
-	})
-}
-
-// changedUnrecorded reports whether SCOM may have a version that a gap in the record hides. It
-// queries SCOM, and thus only checks when the search found a single alert.
-func (s *alertTrace) changedUnrecorded() bool {
-	if len(s.found.Alerts) != 1 || len(s.allEntries) == 0 || s.id.IsSummary() ||
-		!slices.ContainsFunc(s.Gaps, func(g Gap) bool { return g.Until.After(s.allEntries[0].At.Time()) }) {
-		return false
-	}
-	lookup := s.lookupOnce(s.id)
-	return !lookup.Responded || lookup.Version != s.latest
-}
-
-func sentToRemoved(pipeline string) string {
-	return "It was sent to the removed destination " + destinationName(pipeline) + ", which may be the same receiver."
 }

@@ -1,7 +1,6 @@
 package explain
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -9,41 +8,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/ledger"
 )
-
-func TestASkippedAlertThatHasEndedInAGapMayHaveBeenSent(t *testing.T) {
-	now := time.Now()
-	sent := receipt(now.Add(-time.Hour))
-	sent.At = alert.MillisOf(now.Add(-10 * time.Minute))
-	r := recordOf(t, sent)
-	for stillOpen, want := range map[bool]string{true: v1.DeliveryNone, false: v1.DeliveryUnconfirmed} {
-		k := oneLAM()
-		k.Destinations, k.Gaps = append(k.Destinations, Destination{Pipeline: "alerts/pager", AddedAt: sent.At, Floor: sent.At}), []Gap{{Node: "a", Until: now}}
-		k.Entry = func(pipeline string, _ alert.ID) ledger.Entry {
-			return sentIf(sent.Version, stillOpen && pipeline == sent.Pipeline)
-		}
-		k.Lookup = func(alert.ID) LookupResult { return LookupResult{Responded: true, Found: true, Version: sent.Version} }
-		lines := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, r).Alerts
-		if a := lines[slices.IndexFunc(lines, func(a v1.TracedAlert) bool { return a.Pipeline == "alerts/pager" })]; a.Delivery != want {
-			t.Errorf("still open: %t; got %s, %q; want %s", stillOpen, a.Delivery, a.Answer, want)
-		}
-	}
-}
-
-// By its time the alert is younger than the gap, but SCOM's clock may have been ahead.
-func TestADeliveryThatOnlyTheClusterStateHasIsUnconfirmed(t *testing.T) {
-	now := time.Now()
-	k, v := oneLAM(), receipt(now).Version
-	k.Gaps = []Gap{{Node: "a", Until: now.Add(-time.Minute)}}
-	k.Entry = func(string, alert.ID) ledger.Entry { return sentIf(v, true) }
-	k.Lookup = func(alert.ID) LookupResult {
-		return LookupResult{Responded: true, Found: true, Version: v, Facts: receipt(now).Facts}
-	}
-	if a := answerFor(t, k, v1.TraceQuery{Text: v.ID.String()}, recordOf(t)).Alerts[0]; a.Delivery != v1.DeliveryUnconfirmed {
-		t.Errorf("got %s, %q; want %s", a.Delivery, a.Answer, v1.DeliveryUnconfirmed)
-	}
-}
 
 func TestAVersionThatWasReplacedAfterTheClockWasSetBackIsNotTheLatest(t *testing.T) {
 	began := alert.MillisOf(time.Now().Add(-time.Hour))
@@ -59,57 +24,6 @@ func TestAVersionThatWasReplacedAfterTheClockWasSetBackIsNotTheLatest(t *testing
 	lines := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, r).Alerts
 	if want := tracedVersion(newest.Version); len(lines) != 2 || lines[0].Latest != want || lines[1].Latest != want {
 		t.Errorf("got %+v, want the latest version %v at both destinations", lines, want)
-	}
-}
-
-func TestAnOlderAlertThatHasClosedOrChangedMayHaveBeenSentInAGap(t *testing.T) {
-	now := time.Now()
-	added := alert.MillisOf(now.Add(-10 * time.Minute))
-	closed, changed := receipt(now.Add(-time.Hour)), receipt(now.Add(-time.Minute))
-	closed.State, closed.At = alert.StateClosed, added
-	changed.RaisedAt, changed.Outcome, changed.Pipeline = closed.LastModified, alert.OutcomeFiltered, "alerts/pager"
-	backdated := changed // by a clock that was set back
-	backdated.RaisedAt, backdated.LastModified = changed.LastModified, closed.LastModified
-	for _, e := range []record.Entry{closed, changed, backdated} {
-		k := oneLAM()
-		k.Destinations, k.Gaps = append(k.Destinations, Destination{Pipeline: "alerts/pager", AddedAt: added, Floor: added}), []Gap{{Node: "a", Until: now}}
-		lines := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, recordOf(t, e)).Alerts
-		if a := lines[slices.IndexFunc(lines, func(a v1.TracedAlert) bool { return a.Pipeline == "alerts/pager" })]; a.Delivery != v1.DeliveryUnconfirmed {
-			t.Errorf("state %d: got %s, %q; want it unconfirmed", e.State, a.Delivery, a.Answer)
-		}
-	}
-}
-
-func TestANodeThatIsCutOffMayHaveSentAnOlderAlert(t *testing.T) {
-	now := time.Now()
-	sent := receipt(now.Add(-time.Hour))
-	k := oneLAM()
-	k.Destinations = append(k.Destinations, Destination{Pipeline: "alerts/pager", AddedAt: alert.MillisOf(now), Floor: alert.MillisOf(now)})
-	k.Gaps, k.IsPair = []Gap{{Node: "b"}}, true
-	k.Entry = func(pipeline string, _ alert.ID) ledger.Entry {
-		return sentIf(sent.Version, pipeline == sent.Pipeline)
-	}
-	lines := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, recordOf(t, sent)).Alerts
-	if a := lines[slices.IndexFunc(lines, func(a v1.TracedAlert) bool { return a.Pipeline == "alerts/pager" })]; a.Delivery != v1.DeliveryUnconfirmed {
-		t.Errorf("got %s, %q; want it unconfirmed", a.Delivery, a.Answer)
-	}
-}
-
-func TestAFilteredAlertThatHasClosedInAGapMayHaveHadAPrecautionaryClose(t *testing.T) {
-	now := time.Now()
-	filtered := receipt(now.Add(-time.Hour))
-	filtered.Outcome, filtered.At = alert.OutcomeFiltered, alert.MillisOf(now.Add(-10*time.Minute))
-	closed := alert.Version{ID: filtered.ID, LastModified: filtered.At.Add(time.Minute), State: alert.StateClosed}
-	var noAnswer alert.Version
-	for inSCOM, want := range map[alert.Version]string{filtered.Version: v1.DeliveryNone, closed: v1.DeliveryUnconfirmed, noAnswer: v1.DeliveryUnconfirmed} {
-		k := oneLAM()
-		k.Destinations[0].AddedAt, k.Gaps = filtered.At, []Gap{{Node: "a", Until: now}}
-		k.Lookup = func(alert.ID) LookupResult {
-			return LookupResult{Responded: inSCOM != noAnswer, Found: inSCOM != noAnswer, Version: inSCOM}
-		}
-		if a := answerFor(t, k, v1.TraceQuery{Text: filtered.ID.String()}, recordOf(t, filtered)).Alerts[0]; a.Delivery != want {
-			t.Errorf("state %d in SCOM: got %s, %q; want %s", inSCOM.State, a.Delivery, a.Answer, want)
-		}
 	}
 }
 
@@ -147,17 +61,44 @@ func TestAResolveOfAnAlertFromBeforeThePagerIsNotBlamedOnAnOutage(t *testing.T) 
 	}
 }
 
-func TestASearchAsksAFailingSCOMOnceAndSaysSo(t *testing.T) {
+func TestAnUnansweredPostOrAGapMakesADeliveryUnconfirmed(t *testing.T) {
 	now := time.Now()
-	filtered := receipt(now.Add(-time.Hour))
-	filtered.Outcome, filtered.At = alert.OutcomeFiltered, alert.MillisOf(now.Add(-10*time.Minute))
-	k, queries := oneLAM(), 0
-	k.Destinations[0].AddedAt, k.Gaps = filtered.At, []Gap{{Node: "a", Until: now}}
-	k.Lookup = func(alert.ID) LookupResult {
-		queries++
-		return LookupResult{FailureReason: "it hangs"}
+	filtered := receipt(now.Add(time.Minute))
+	filtered.Outcome = alert.OutcomeFiltered
+	unanswered := filtered
+	unanswered.Outcome = alert.OutcomeUnanswered
+	older := filtered
+	older.RaisedAt = alert.MillisOf(now.Add(-3 * time.Hour))
+	gapAt := func(at time.Time) record.Entry {
+		return record.Entry{Change: alert.Change{Outcome: alert.OutcomeGap, At: alert.MillisOf(at)}}
 	}
-	if a := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, recordOf(t, filtered)).Alerts[0]; queries != 1 || !strings.Contains(a.Why, "it hangs") {
-		t.Errorf("got %d queries and %q; want one, and its failure", queries, a.Why)
+	added := Destination{Pipeline: filtered.Pipeline, AddedAt: filtered.At}
+	restored := added
+	restored.Restored = true
+
+	for name, c := range map[string]struct {
+		entries     []record.Entry
+		destination Destination
+		missing     []record.MissingNode
+		want        string
+	}{
+		"no doubt":                 {entries: []record.Entry{filtered}, want: v1.DeliveryNone},
+		"an earlier gap":           {entries: []record.Entry{gapAt(now), filtered}, want: v1.DeliveryNone},
+		"a gap in its life":        {entries: []record.Entry{filtered, gapAt(now.Add(time.Hour))}, want: v1.DeliveryUnconfirmed},
+		"an unanswered post":       {entries: []record.Entry{unanswered, filtered}, want: v1.DeliveryUnconfirmed},
+		"older than the record":    {entries: []record.Entry{older}, want: v1.DeliveryUnconfirmed},
+		"a younger destination":    {entries: []record.Entry{older}, destination: added, want: v1.DeliveryNone},
+		"a restored destination":   {entries: []record.Entry{older}, destination: restored, want: v1.DeliveryUnconfirmed},
+		"a node that is not there": {entries: []record.Entry{filtered}, missing: []record.MissingNode{{Node: "b"}}, want: v1.DeliveryUnconfirmed},
+	} {
+		k := oneLAM()
+		k.Missing = c.missing
+		if c.destination.Pipeline != "" {
+			k.Destinations[0] = c.destination
+		}
+		got := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, recordOf(t, c.entries...)).Alerts[0]
+		if got.Delivery != c.want || !strings.Contains(got.Answer, "excluded by") {
+			t.Errorf("%s: got %s, %q; want %s, and the cause first", name, got.Delivery, got.Answer, c.want)
+		}
 	}
 }

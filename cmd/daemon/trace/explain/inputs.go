@@ -32,7 +32,6 @@ type Inputs struct {
 	Entry func(pipeline string, id alert.ID) ledger.Entry
 	// Leaderless means that this node has no leader, so Entry may be out of date.
 	Leaderless bool
-	IsPair     bool // the cluster has two members; without etcd, both can then lead at once
 	// DownServers are the servers that are failing now.
 	DownServers []v1.NextTry
 	// Lookup queries SCOM for one alert. LookupWithRule also looks up the alert's Workflow.
@@ -83,20 +82,9 @@ type Rename struct {
 
 // LiveState is the nodes' in-memory state that their records do not have yet.
 type LiveState struct {
-	Posts       []Post
 	Waiting     []QueuedChange // the queued changes that match the query's words
 	MoreWaiting bool           // Waiting is truncated
-	Gaps        []Gap
-	SCOMAhead   time.Duration // the most that SCOM's clock has been seen ahead of the nodes'
-}
-
-// Post is an event that was posted, and for which the record may have no receipt.
-type Post struct {
-	Pipeline string        `json:"Pipeline"`
-	Version  alert.Version `json:"Version"`
-	// InLastBatch means that the event is in the pipeline's latest batch. Otherwise its request
-	// ended without a clear response.
-	InLastBatch bool `json:"Current"`
+	Missing     []record.MissingNode
 }
 
 // QueuedChange is a change in a pipeline's queue.
@@ -106,13 +94,6 @@ type QueuedChange struct {
 	Facts    alert.Facts   `json:"Facts"`
 	// It waits for the look-up of its rule, and may still be filtered out.
 	AwaitsLookup bool `json:"Lookup,omitempty"`
-}
-
-// Gap means that the record may lack a node's entries until the given time. A zero Until means
-// until now.
-type Gap struct {
-	Node  string
-	Until time.Time
 }
 
 // LookupResult is the result of querying SCOM for one alert.

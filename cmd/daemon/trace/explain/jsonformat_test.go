@@ -8,7 +8,6 @@ import (
 
 func TestTheJSONNamesAreThoseOfEarlierReleases(t *testing.T) {
 	jsonformat.Check(t, map[string]any{
-		"post":    Post{},
 		"lookup":  LookupResult{},
 		"waiting": QueuedChange{},
 	})

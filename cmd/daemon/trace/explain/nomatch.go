@@ -112,7 +112,7 @@ func (t *tracer) suggestWiderSearch(search SearchFunc) string {
 // traceFromSCOM explains an ID that the record does not have. It returns the alert's lines if SCOM
 // or the cluster state has the alert. Otherwise it fills in noMatch and returns nil.
 func (t *tracer) traceFromSCOM(id alert.ID, noMatch *v1.TracedAlert) []v1.TracedAlert {
-	lookup := t.lookupOnce(id)
+	lookup := t.Lookup(id)
 	handled := slices.ContainsFunc(t.destinationsOf(streamAlerts), func(d Destination) bool {
 		return t.Entry(d.Pipeline, id).Last.Exists()
 	})

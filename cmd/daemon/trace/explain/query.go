@@ -187,7 +187,7 @@ var recordedOutcomes = map[string][]alert.Outcome{
 	v1.TracedHeld:  {alert.OutcomeFiltered},
 	v1.TracedMuted: {alert.OutcomeMuted, alert.OutcomeAwaitsFailure},
 	v1.TracedWaiting: {alert.OutcomeRejected, alert.OutcomeOverCapacity, alert.OutcomeSendRequested,
-		alert.OutcomeOnHold},
+		alert.OutcomeOnHold, alert.OutcomeUnanswered},
 	v1.TracedSummarised: {alert.OutcomeSummarised},
 	v1.TracedParked:     {alert.OutcomeParked},
 	v1.TracedLate:       {alert.OutcomeDelivered},

@@ -82,7 +82,7 @@ func (s *alertTrace) selectsLine(line *v1.TracedAlert) bool {
 	case s.raw.What == v1.TracedNoPager:
 		return line.NoPager
 	case wanted != "" && s.raw.What == "": // most alerts of a site with teams are for other destinations
-		return line.Fate != v1.TracedHeld
+		return line.Fate != v1.TracedHeld || len(s.words) > 0
 	}
 	arrived := line.Word == v1.WordDelivered || line.Word == v1.WordReminded
 	wantsArrived := arrived && s.raw.What == v1.TracedDelivered
@@ -98,6 +98,8 @@ func (t *tracer) maySelectEntry(e *record.Entry) bool {
 	case t.raw.What == v1.TracedNoPager:
 		return e.Severity == alert.Error
 	case t.raw.Destination == "":
+		return true
+	case t.raw.What == "" && len(t.words) > 0: // the destination may have no entry, and the search must say why
 		return true
 	case t.raw.What == "" && e.Outcome == alert.OutcomeFiltered:
 		return false

@@ -89,6 +89,8 @@ func (s *alertTrace) describeStep(e *record.Entry) string {
 		return "skipped: the change was the connector's own write to SCOM"
 	case alert.OutcomeRejected:
 		return "rejected: " + s.rejectionText(e)
+	case alert.OutcomeUnanswered:
+		return "posted without a clear response"
 	case alert.OutcomeParked:
 		return "parked: " + s.rejectionText(e)
 	case alert.OutcomeSendRequested:

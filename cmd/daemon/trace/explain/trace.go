@@ -3,12 +3,10 @@
 //
 // ParseQuery parses a typed search, and Explain returns one line for each alert and destination. A
 // line first states whether the alert was delivered (confirmation.go). A delivery is confirmed only
-// by a receipt, which is a recorded acceptance by the destination. It is denied only if no entry
-// can be missing or the cluster state rules it out, and is otherwise unconfirmed. The cause
+// by a receipt, which is a recorded acceptance by the destination. Without one it is unconfirmed
+// if a post got no response or the record has a gap since the alert was raised, and otherwise denied. The cause
 // (causes.go) comes from a recorded entry, or from the current state and settings of a pipeline. It
 // is never a guess, and is stated before any uncertainty.
-//
-// Latest lists the alerts that changed last, with their outcomes only.
 package explain
 
 import (
@@ -34,20 +32,10 @@ type SearchFunc func(record.Query) record.SearchResult
 type tracer struct {
 	Query
 	Inputs
-	found        record.SearchResult
-	lookupResult *LookupResult // cached by lookupOnce
+	found record.SearchResult
 	// omitsDetails leaves out the costly texts of lines, while the alerts are only ranked and counted.
 	// A search can find 500 alerts at 32 destinations, and lists few of them.
 	omitsDetails bool
-}
-
-// lookupOnce queries SCOM for the only alert of a search. It caches the result, since a failed
-// query can take seconds.
-func (t *tracer) lookupOnce(id alert.ID) LookupResult {
-	if t.lookupResult == nil {
-		t.lookupResult = new(t.Lookup(id))
-	}
-	return *t.lookupResult
 }
 
 // Explain runs a search, and explains what happened to each alert that it finds.
@@ -280,7 +268,7 @@ func (t *tracer) describeCoverage() string {
 func (t *tracer) describeGaps() string {
 	found := &t.found
 	text := ""
-	for _, m := range found.Coverage.Missing {
+	for _, m := range t.Missing {
 		text += " Missing: the record of " + m.Node
 		if !m.After.IsZero() {
 			text += " after " + t.formatTime(alert.MillisOf(m.After))

@@ -25,6 +25,7 @@ func recordOf(t *testing.T, entries ...record.Entry) *record.Record {
 	r := record.Open(record.Config{
 		Dir: t.TempDir(), Node: "a", Retention: 24 * time.Hour, MaxBytes: 1 << 30, Cache: record.NewCache(), Log: hclog.NewNullLogger(),
 	})
+	r.Append(record.Entry{Change: alert.Change{Outcome: alert.OutcomeReconciled, At: alert.MillisOf(time.Now().Add(-2 * time.Hour))}})
 	for _, e := range entries {
 		r.Append(e)
 	}
@@ -228,36 +229,6 @@ func TestRecordedTextIsQuotedUnchanged(t *testing.T) {
 		a := recorded(t, v1.TraceQuery{Text: "sql07"}, entries...).Alerts[0]
 		if a.Fate != fate || a.Name != name || !strings.Contains(a.Why, said) {
 			t.Errorf("got %s, %q, %q; want %s, %q, and %q in the cause", a.Fate, a.Name, a.Why, fate, name, said)
-		}
-	}
-}
-
-func TestAGapCastsDoubtOnlyWhereTheAlertMayHaveBeenSent(t *testing.T) {
-	now := time.Now()
-	filtered := receipt(now.Add(-time.Hour))
-	filtered.Outcome, filtered.At = alert.OutcomeFiltered, alert.MillisOf(now.Add(-10*time.Minute))
-	r := recordOf(t, filtered)
-	for name, c := range map[string]struct {
-		change func(*Inputs)
-		want   string
-	}{
-		"older than the destination":    {func(*Inputs) {}, v1.DeliveryNone},
-		"no leader":                     {func(k *Inputs) { k.Leaderless = true }, v1.DeliveryUnconfirmed},
-		"no leader, and an earlier gap": {func(k *Inputs) { k.Leaderless, k.Gaps[0].Until = true, now.Add(-20*time.Minute) }, v1.DeliveryNone},
-		"restored from a backup":        {func(k *Inputs) { k.Destinations[0].Restored = true }, v1.DeliveryUnconfirmed},
-		"recorded before it was added":  {func(k *Inputs) { k.Destinations[0].AddedAt = alert.MillisOf(now) }, v1.DeliveryUnconfirmed},
-		"in the cluster state": {func(k *Inputs) {
-			k.Entry = func(string, alert.ID) ledger.Entry { return sentIf(filtered.Version, true) }
-		}, v1.DeliveryUnconfirmed},
-	} {
-		k := oneLAM()
-		k.Destinations[0].AddedAt, k.Gaps = filtered.At, []Gap{{Node: "a", Until: now}}
-		k.Lookup = func(alert.ID) LookupResult {
-			return LookupResult{Responded: true, Found: true, Version: filtered.Version}
-		}
-		c.change(&k)
-		if a := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, r).Alerts[0]; a.Delivery != c.want || !strings.Contains(a.Answer, "excluded by") {
-			t.Errorf("%s: got %s, %q; want %s, and the cause first", name, a.Delivery, a.Answer, c.want)
 		}
 	}
 }

@@ -124,12 +124,16 @@ func (c *Cache) Title(id alert.ID) (name, host, object string, known bool) {
 
 // restore adds an entry that is already in the record, from disk or from another node.
 func (c *Cache) restore(e *Entry) {
-	c.KeepTitle(&e.Change)
-	c.MarkIfNew(e)
-	// The delivery statistics (the History page) count a filtered change only once, whatever the
-	// version of the settings. The mark with version 0 shows that this change was already counted.
-	if e.Outcome == alert.OutcomeFiltered {
-		c.MarkSeen(e.Version, e.Outcome, e.Pipeline, 0)
+	if e.Outcome != alert.OutcomeFiltered {
+		c.KeepTitle(&e.Change)
+		c.MarkIfNew(e)
+		return
+	}
+	for pipeline := range strings.SplitSeq(e.Pipeline, listSeparator) {
+		c.MarkSeen(e.Version, e.Outcome, pipeline, e.SettingsVersion)
+		// The history of minutes counts a filtered change only once, whatever the version of the
+		// settings. The mark with version 0 shows that this change was already counted.
+		c.MarkSeen(e.Version, e.Outcome, pipeline, 0)
 	}
 }
 

@@ -81,7 +81,6 @@ const repeatCauseShift = 16
 // The positions in numberColumns that are read alone.
 const (
 	atColumn      = 0
-	ageColumn     = 1 // At minus LastModified
 	outcomeColumn = 6
 )
 

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 )
 
 const (
@@ -231,7 +230,8 @@ func (l *nodeLog) seal(n int) error {
 	return writeAt(l.tailPath(), 0, nil)
 }
 
-// writeBlock appends a block to the newest segment, or to a new segment. The caller holds l.mu.
+// writeBlock appends a block to the newest segment, or to a new segment. Entries that fill a hole in
+// the log get a segment of their own. The caller holds l.mu.
 func (l *nodeLog) writeBlock(entries []Entry, first uint64) error {
 	if err := l.checkDiskSpace(); err != nil {
 		return err
@@ -244,11 +244,18 @@ func (l *nodeLog) writeBlock(entries []Entry, first uint64) error {
 	}
 
 	snap.segments = slices.Clone(snap.segments)
-	if last := len(snap.segments) - 1; last < 0 || snap.segments[last].needsRotation(header.to) {
-		snap.segments = append(snap.segments,
-			segment{path: filepath.Join(l.dir, fmt.Sprintf("%s.%016x%s", l.node, first, segmentSuffix))})
+	position := len(snap.segments) - 1
+	if position < 0 || first < snap.first || snap.segments[position].needsRotation(header.to) {
+		path := filepath.Join(l.dir, fmt.Sprintf("%s.%016x%s", l.node, first, segmentSuffix))
+		var exists bool // if its first block is damaged
+		position, exists = slices.BinarySearchFunc(snap.segments, path, func(s segment, path string) int {
+			return strings.Compare(s.path, path)
+		})
+		if !exists {
+			snap.segments = slices.Insert(snap.segments, position, segment{path: path})
+		}
 	}
-	seg := &snap.segments[len(snap.segments)-1]
+	seg := &snap.segments[position]
 	if err := writeAt(seg.path, seg.size, l.blockBuffer); err != nil {
 		return err
 	}
@@ -297,7 +304,3 @@ func (v *logSnapshot) segmentBytes() (n int64) {
 	}
 	return n
 }
-
-// firstNumber returns the number at which a new log begins. It is based on the clock, so that it
-// exceeds the numbers of a log that was lost with its disk.
-func firstNumber(now time.Time) uint64 { return uint64(max(now.UnixMicro(), 1)) }

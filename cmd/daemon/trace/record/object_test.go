@@ -25,10 +25,7 @@ func TestAnAlertIsFoundByItsObjectInBlocksTailsAndCopies(t *testing.T) {
 	other := config(t.TempDir())
 	other.Node = "scomc2"
 	copied := Open(other)
-	blocks, more := own.ExportFrom(0)
-	if err := copied.Import("scomc1", blocks); err != nil || more {
-		t.Fatalf("got %v and more: %t, want all entries copied", err, more)
-	}
+	copied.fetch(t, own)
 	for name, r := range map[string]*Record{"own": own, "copy": copied} {
 		for _, word := range []string{"hr", "LÖHNE", "lö*hr"} {
 			if got, want := foundIDs(r.Search(t.Context(), Query{Words: []string{word}})), []alert.ID{inTail.ID, inBlock.ID}; !slices.Equal(got, want) {

@@ -34,7 +34,7 @@ type Config struct {
 	Node      string        // this node's NodeID
 	Retention time.Duration // older entries are deleted, but only if that many later days have entries (see prune)
 	MaxBytes  int64         // limit for the entries of all nodes together
-	Cache     *Cache        // Run fills it from the newest entries
+	Cache     *Cache        // if set, Run fills it from the newest entries
 	Log       hclog.Logger
 	// DiskFull, if set, returns a warning while the disk is nearly full, and otherwise "". The
 	// record then stops writing, to leave the space to components that cannot run without it.
@@ -42,29 +42,30 @@ type Config struct {
 }
 
 // Record holds this node's entries, and copies of the other nodes' entries. It is safe for
-// concurrent use. Run, Append, Flush, Search and a few other methods accept a nil *Record, which
+// concurrent use. Run, Append, Search and a few other methods accept a nil *Record, which
 // keeps and finds nothing.
 type Record struct {
 	cfg   Config
 	local *nodeLog
 	wake  chan struct{}
+	// firstNumber is the lowest number of this process's entries. It is based on the clock, so that it
+	// exceeds the numbers of a log that was lost with its disk.
+	firstNumber uint64
 
 	// After Open, only save uses these fields.
-	spareQueue     []Entry // the previous queue, for reuse
-	knownDropped   int     // the dropped entries that detectLosses has already seen
-	needsRenumber  bool
-	renumberFailed bool
+	spareQueue    []Entry // the previous queue, for reuse
+	knownDropped  int     // the dropped entries that markLosses has already seen
+	needsRenumber bool
 
 	flushes  chan chan struct{} // requests from Flush; Run closes each after a save
 	importMu sync.Mutex         // serialises Import
 
 	mu            sync.Mutex // guards the fields below
 	queue         []Entry
+	exclusions    sharedExclusions
 	queueOverflow int                 // entries dropped because the queue was full
 	others        map[string]*nodeLog // the copies, by NodeID
 	fault         Fault
-	// completeSince is the time since which no entry was lost.
-	completeSince time.Time
 }
 
 // Fault describes why the record cannot be written.
@@ -77,11 +78,11 @@ type Fault struct {
 // errors through Fault.
 func Open(cfg Config) *Record {
 	r := &Record{
-		cfg:           cfg,
-		wake:          make(chan struct{}, 1),
-		others:        map[string]*nodeLog{},
-		flushes:       make(chan chan struct{}),
-		completeSince: time.Now(),
+		cfg:         cfg,
+		wake:        make(chan struct{}, 1),
+		others:      map[string]*nodeLog{},
+		flushes:     make(chan chan struct{}),
+		firstNumber: uint64(max(time.Now().UnixMicro(), 1)),
 	}
 	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
 		r.setFault(err)
@@ -99,12 +100,7 @@ func Open(cfg Config) *Record {
 		}
 	}
 
-	r.needsRenumber = r.local.snapshot.Load().next() != 0
-	if !r.needsRenumber {
-		now := time.Now()
-		began := Entry{Change: alert.Change{Outcome: alert.OutcomeRecordBegan, At: alert.MillisOf(now)}}
-		r.local.add([]Entry{began}, firstNumber(now))
-	}
+	r.markStart()
 	return r
 }
 
@@ -134,7 +130,23 @@ func (r *Record) Run(ctx context.Context) {
 			close(done)
 		}
 	}
+	r.Append(marker(alert.OutcomeRecordStopped, ""))
 	r.save()
+}
+
+// Flush waits until searches and other nodes can see all entries appended so far, or ctx is done.
+func (r *Record) Flush(ctx context.Context) error {
+	done := make(chan struct{})
+	select {
+	case r.flushes <- done:
+	case <-ctx.Done():
+	}
+	select {
+	case <-done:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // Append queues an entry without waiting for the disk. It drops the entry if the queue is full.
@@ -143,12 +155,16 @@ func (r *Record) Append(e Entry) {
 		return
 	}
 	r.mu.Lock()
-	if len(r.queue) >= maxQueueEntries {
+	isExclusion := e.Outcome == alert.OutcomeFiltered
+	switch {
+	case len(r.queue) >= maxQueueEntries:
 		r.queueOverflow++
-	} else {
+	case isExclusion && r.exclusions.add(&e, len(r.queue)):
+	default:
 		r.queue = append(r.queue, e)
 	}
-	hasFullBlock := len(r.queue) == entriesPerBlock
+	// Exclusions wait for the next regular save, so that the other destinations can join them.
+	hasFullBlock := len(r.queue)-len(r.exclusions) == entriesPerBlock || len(r.queue) == maxQueueEntries/2
 	r.mu.Unlock()
 	if hasFullBlock {
 		retry.Wake(r.wake)
@@ -157,11 +173,14 @@ func (r *Record) Append(e Entry) {
 
 // fillCache fills the Cache from the newest entries.
 func (r *Record) fillCache(ctx context.Context) {
+	if r.cfg.Cache == nil {
+		return
+	}
 	recurring := 0
 	r.scan(ctx, &Query{}, func(e *Entry) bool {
 		r.cfg.Cache.restore(e)
 		if e.Outcome.CanRecur() {
-			recurring++
+			recurring += e.pipelineCount()
 		}
 		return recurring < maxRestoredEntries && !r.cfg.Cache.isFull()
 	})
@@ -173,13 +192,16 @@ func (r *Record) save() {
 	entries := r.queue
 	r.queue = r.spareQueue[:0]
 	r.spareQueue = nil
+	exclusions := r.exclusions
+	r.exclusions = nil
 	r.mu.Unlock()
 
-	if r.needsRenumber && len(entries) > 0 {
+	exclusions.mergeInto(entries)
+	if r.needsRenumber {
 		r.renumber()
 	}
 	r.local.add(entries, 0)
-	r.detectLosses()
+	r.markLosses()
 
 	clear(entries)
 	switch {

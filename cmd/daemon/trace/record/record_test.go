@@ -56,7 +56,7 @@ func (r *Record) appendAndSave(entries []Entry) {
 func everything(r *Record) []Entry {
 	var all []Entry
 	r.scan(context.Background(), &Query{}, func(e *Entry) bool {
-		if e.Outcome != alert.OutcomeRecordBegan {
+		if !e.ID.IsZero() {
 			e.Number, e.Node, e.blockFirst = 0, "", 0
 			all = append(all, *e)
 		}
@@ -276,83 +276,6 @@ func TestAChangeIsNewOnce(t *testing.T) {
 	}
 	if e.SettingsVersion++; !first(r) {
 		t.Error("with other settings it is not new")
-	}
-}
-
-// Another node has the same history, in whatever pieces it comes, and after either of them has lost its own.
-func TestACopyHasTheSameHistory(t *testing.T) {
-	rnd := rand.New(rand.NewPCG(15, 16))
-	all := some(rnd, 6*entriesPerBlock+99, noon())
-	own, there := Open(config(t.TempDir())), config(t.TempDir())
-	there.Node = "scomc2"
-	other := Open(there)
-	fetch := func() {
-		for more := true; more; {
-			var b []byte
-			if b, more = own.ExportFrom(other.NextNumber("scomc1")); len(b) > 1<<20*3/4 {
-				t.Fatalf("%d bytes at a time", len(b))
-			}
-			must(t, other.Import("scomc1", b))
-		}
-		other.save()
-	}
-	for i, e := range all {
-		own.Append(e)
-		if i%2500 == 0 {
-			own.save()
-			fetch()
-		}
-		if i%9000 == 0 {
-			other = Open(there)
-		}
-	}
-	own.save()
-	fetch()
-	if got := everything(other); !reflect.DeepEqual(got, all) {
-		t.Fatalf("the copy has %d entries, want %d", len(got), len(all))
-	}
-	cfg := config(t.TempDir())
-	own = Open(cfg) // on a new disk
-	own.Append(all[0])
-	own.save()
-	fetch()
-	if got := everything(other); len(got) != len(all)+1 {
-		t.Errorf("after the node has lost its record, the copy has %d entries, want %d", len(got), len(all)+1)
-	}
-}
-
-// What one node is given at a time fits into an answer between nodes, however much there is to say of each alert.
-func TestNoShareIsTooLargeToBeSent(t *testing.T) {
-	const most = 1 << 20 * 9 / 16 // of 1 MiB, twice as base64
-	rnd := rand.New(rand.NewPCG(17, 18))
-	noise := make([]byte, 8<<20) // does not deflate
-	for i := range noise {
-		noise[i] = byte(' ' + i*i%89 ^ rnd.IntN(32))
-	}
-	for name, why := range map[string]int{"short texts": 10, "long texts": 300} {
-		own := Open(config(t.TempDir()))
-		cfg := config(t.TempDir())
-		cfg.Node = "scomc2"
-		other := Open(cfg)
-		noted := 0
-		for _, n := range []int{entriesPerBlock, 2*entriesPerBlock - 1, entriesPerBlock - 1} { // the last ones are not a block yet
-			for _, e := range some(rnd, n, noon()) {
-				e.FilterReason = string(noise[noted*why : (noted+1)*why])
-				own.Append(e)
-				noted++
-			}
-			own.save()
-		}
-		for more, tries := true, 0; more && tries < 100; tries++ {
-			var b []byte
-			if b, more = own.ExportFrom(other.NextNumber("scomc1")); len(b) > most {
-				t.Errorf("%s: %d bytes at a time, want at most %d", name, len(b), most)
-			}
-			must(t, other.Import("scomc1", b))
-		}
-		if got := len(everything(other)); got != noted {
-			t.Errorf("%s: the copy has %d entries, want %d", name, got, noted)
-		}
 	}
 }
 

@@ -1,123 +1,220 @@
 package record
 
 import (
+	"cmp"
+	"errors"
+	"math"
+	"path/filepath"
+	"slices"
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 )
 
-// maxExportBytes limits one export. A response between nodes holds 1 MiB, and the blocks are
+// MaxExportBytes limits one export. A response between nodes holds 1 MiB, and the blocks are
 // base64-encoded twice in it.
-const maxExportBytes = 512 << 10
+const MaxExportBytes = 512 << 10
 
-// NextNumber returns the number from which the copy of a node's entries continues, or 0 if there is
-// no copy.
-func (r *Record) NextNumber(node string) uint64 {
-	if l := r.copies()[node]; l != nil {
-		return l.snapshot.Load().next()
-	}
-	return 0
+// maxRuns limits the runs of one log in Holdings. Each start of a node begins a run.
+const maxRuns = 100
+
+// Holdings describes the entries that a record has, so that another node can send the others. Those
+// include the entries of third nodes, and its own entries from before the loss of a disk.
+type Holdings struct {
+	Runs map[string][]Run `json:"runs"` // by node, in ascending order
+	// Since is the time before which the record would delete a log's oldest entries again.
+	Since alert.Millis `json:"since"`
 }
 
-// ExportFrom returns this node's own entries from the given number on, as blocks. It returns about
-// maxExportBytes at most, and reports whether there are more.
-func (r *Record) ExportFrom(number uint64) (blocks []byte, more bool) {
-	if r == nil {
-		return nil, false
+// Run is a range of consecutive numbers of entries. To is not part of it.
+type Run struct {
+	From uint64 `json:"from"`
+	To   uint64 `json:"to"`
+}
+
+// Part is a block with entries of one node.
+type Part struct {
+	Node  string `json:"node"`
+	Block []byte `json:"block"`
+}
+
+// Holdings returns what the record has.
+func (r *Record) Holdings() Holdings {
+	held := Holdings{Runs: map[string][]Run{}, Since: alert.MillisOf(time.Now().Add(-r.cfg.Retention))}
+	if r.mayBeFull() {
+		held.Since = math.MaxInt64
 	}
+	for _, l := range r.allLogs() {
+		runs := r.runsOf(l)
+		if excess := len(runs) - maxRuns; excess > 0 { // gives up the oldest holes
+			runs[excess].From = runs[0].From
+			runs = runs[excess:]
+		}
+		held.Runs[l.node] = runs
+	}
+	return held
+}
+
+// runsOf returns the numbers that a log has. This node's own log also has all future numbers.
+func (r *Record) runsOf(l *nodeLog) (runs []Run) {
+	var all []Run
+	for _, src := range l.sourcesByNumber() {
+		all = append(all, Run{From: src.first, To: src.next()})
+	}
+	if l == r.local {
+		all = append(all, Run{From: r.firstNumber, To: math.MaxUint64})
+		slices.SortFunc(all, func(a, b Run) int { return cmp.Compare(a.From, b.From) })
+	}
+	for _, run := range all {
+		if last := len(runs) - 1; last >= 0 && run.From <= runs[last].To {
+			runs[last].To = max(runs[last].To, run.To)
+		} else {
+			runs = append(runs, run)
+		}
+	}
+	return runs
+}
+
+// sourcesByNumber returns the log's blocks and its tail, in the order of their numbers.
+func (l *nodeLog) sourcesByNumber() []entrySource {
+	sources := l.appendSources(nil, 0, 0)
+	slices.SortFunc(sources, func(a, b entrySource) int { return cmp.Compare(a.first, b.first) })
+	return sources
+}
+
+// firstMissing returns the first numbers of a block that the runs lack. From is not less than To if
+// they lack none.
+func firstMissing(runs []Run, h *blockHeader) Run {
+	missing := Run{From: h.first, To: h.next()}
+	for _, run := range runs {
+		if run.From > missing.From {
+			missing.To = min(missing.To, run.From)
+			break
+		}
+		missing.From = max(missing.From, run.To)
+	}
+	return missing
+}
+
+// Export returns entries that another node's record lacks, and reports whether there are more. It
+// subtracts their size from room, which starts at MaxExportBytes for each response.
+func (r *Record) Export(held Holdings, room *int) (parts []Part, more bool) {
 	var decoder blockDecoder
 	var encoder blockEncoder
-	snap := r.local.snapshot.Load()
-
-	for _, seg := range snap.segments {
-		for _, blk := range seg.blocks {
-			if blk.next() <= number {
+	for _, l := range r.allLogs() {
+		runs := held.Runs[l.node]
+		for _, src := range l.sourcesByNumber() {
+			missing := firstMissing(runs, &src.blockHeader)
+			isOldest := len(runs) > 0 && missing.From < runs[0].From
+			if missing.From >= missing.To || isOldest && src.to < held.Since {
 				continue
 			}
-			if len(blocks)+blk.size > maxExportBytes && len(blocks) > 0 {
-				return blocks, true
+			b, complete, err := exportRun(&decoder, &encoder, &src, missing)
+			if err != nil { // a corrupt block is skipped
+				continue
 			}
-			b, err := decoder.readBlock(&entrySource{blockHeader: blk.blockHeader, path: seg.path, offset: blk.offset})
-			complete := true
-			if err == nil && (blk.first < number || blk.size > maxExportBytes) {
-				first := max(blk.first, number)
-				var entries []Entry
-				if entries, err = decoder.decode(&blk.blockHeader, b); err == nil {
-					b, complete = encoder.encodeForExport(entries[first-blk.first:], first)
-				}
+			if *room < MaxExportBytes && len(b) > *room {
+				return parts, true
 			}
-			if err == nil { // a corrupt block is skipped
-				blocks = append(blocks, b...)
-			} else {
-				r.markLostUntil(blk.to.Time())
-			}
+			*room -= len(b) + len(l.node) + partOverheadBytes
+			parts = append(parts, Part{Node: l.node, Block: b})
 			if !complete {
-				return blocks, true
+				return parts, true
 			}
 		}
 	}
-
-	from := min(max(number, snap.first)-snap.first, uint64(len(snap.tail)))
-	rest := snap.tail[from:]
-	if len(rest) == 0 {
-		return blocks, false
-	}
-	b, complete := encoder.encodeForExport(rest[:min(len(rest), entriesPerBlock)], snap.first+from)
-	if len(blocks)+len(b) > maxExportBytes && len(blocks) > 0 {
-		return blocks, true
-	}
-	return append(blocks, b...), !complete || len(rest) > entriesPerBlock
+	return parts, false
 }
 
-// encodeForExport encodes as many of the entries as fit into maxExportBytes, and reports whether
+// partOverheadBytes is the size of an empty Part in JSON.
+const partOverheadBytes = 24
+
+// exportRun returns a block with as many of the wanted entries of a source as fit into an export, and
+// reports whether those were all.
+func exportRun(decoder *blockDecoder, encoder *blockEncoder, src *entrySource, wanted Run) (b []byte, complete bool, err error) {
+	entries := src.tail
+	if entries == nil {
+		b, err = decoder.readBlock(src)
+		isWhole := wanted == Run{From: src.first, To: src.next()}
+		if err != nil || isWhole && len(b) <= MaxExportBytes {
+			return slices.Clone(b), true, err
+		}
+		if entries, err = decoder.decode(&src.blockHeader, b); err != nil {
+			return nil, false, err
+		}
+	}
+	b, complete = encoder.encodeForExport(entries[wanted.From-src.first:wanted.To-src.first], wanted.From)
+	return b, complete, nil
+}
+
+// encodeForExport encodes as many of the entries as fit into MaxExportBytes, and reports whether
 // those were all.
 func (enc *blockEncoder) encodeForExport(entries []Entry, first uint64) (b []byte, complete bool) {
-	for n := len(entries); ; n = max(n*maxExportBytes/len(b)*9/10, 1) { // this estimate usually fits at the second attempt
+	for n := len(entries); ; n = max(n*MaxExportBytes/len(b)*9/10, 1) { // this estimate usually fits at the second attempt
 		b = enc.encode(nil, entries[:n], first)
-		if len(b) <= maxExportBytes || n == 1 {
+		if len(b) <= MaxExportBytes || n == 1 {
 			return b, n == len(entries)
 		}
 	}
 }
 
-// Import adds blocks that another node has exported to the copy of its entries. It skips entries
-// that the copy already has.
-func (r *Record) Import(node string, blocks []byte) error {
-	r.importMu.Lock()
-	defer r.importMu.Unlock()
-	nodeCopy := r.copies()[node]
-	if nodeCopy == nil {
-		nodeCopy = openNodeLog(r.cfg, node) // outside the lock, since Append must not wait for the disk
-		r.mu.Lock()
-		r.others[node] = nodeCopy
-		r.mu.Unlock()
+// Import adds a part that another node has exported. It skips the entries that the record has.
+func (r *Record) Import(part Part) error {
+	header, err := parseHeader(part.Block)
+	if err != nil || filepath.Base(part.Node) != part.Node {
+		return errCorruptBlock
+	}
+	var decoder blockDecoder
+	entries, err := decoder.decode(&header, part.Block)
+	if err != nil {
+		return err
 	}
 
-	var decoder blockDecoder
-	for len(blocks) > 0 {
-		header, err := parseHeader(blocks)
-		if err != nil || header.size > len(blocks) {
-			return errCorruptBlock
-		}
-		entries, err := decoder.decode(&header, blocks[:header.size])
-		if err != nil {
-			return err
-		}
-		blocks = blocks[header.size:]
-
-		if next := nodeCopy.snapshot.Load().next(); header.first < next {
-			entries = entries[min(next-header.first, uint64(len(entries))):]
-			header.first = next
-		}
+	r.importMu.Lock()
+	defer r.importMu.Unlock()
+	l := r.logOf(part.Node)
+	missing := firstMissing(r.runsOf(l), &header)
+	if missing.From >= missing.To {
+		return nil
+	}
+	entries = entries[missing.From-header.first : missing.To-header.first]
+	if r.cfg.Cache != nil {
 		for i := range entries {
 			r.cfg.Cache.restore(&entries[i])
 		}
-		if err := nodeCopy.sealBeforeGap(header.first); err != nil {
-			return err
-		}
-		nodeCopy.add(entries, header.first)
 	}
+
+	switch {
+	case missing.From < l.snapshot.Load().first:
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return l.writeBlock(entries, missing.From)
+	case l == r.local: // the first save has not renumbered the log yet
+		return errNotRenumbered
+	}
+	if err := l.sealBeforeGap(missing.From); err != nil {
+		return err
+	}
+	l.add(entries, missing.From)
 	return nil
+}
+
+var errNotRenumbered = errors.New("this node's own log is not ready for earlier entries")
+
+// logOf returns a node's log, which it creates if necessary. The caller holds r.importMu.
+func (r *Record) logOf(node string) *nodeLog {
+	if node == r.cfg.Node {
+		return r.local
+	}
+	l := r.copies()[node]
+	if l == nil {
+		l = openNodeLog(r.cfg, node) // outside the lock, since Append must not wait for the disk
+		r.mu.Lock()
+		r.others[node] = l
+		r.mu.Unlock()
+	}
+	return l
 }
 
 // sealBeforeGap seals the tail if the next entry, numbered first, does not follow it. That happens
@@ -131,10 +228,16 @@ func (l *nodeLog) sealBeforeGap(first uint64) error {
 	return nil
 }
 
-// NewestTime returns the time of the newest entry in the copy of a node's entries.
+// MissingNode names a node whose entries after a given time are not available.
+type MissingNode struct {
+	Node  string
+	After time.Time // zero if none of its entries is available
+}
+
+// NewestTime returns the time of a node's newest entry, or zero.
 func (r *Record) NewestTime(node string) time.Time {
-	l := r.copies()[node]
-	if l == nil {
+	l, found := lists.Find(r.allLogs(), func(l *nodeLog) bool { return l.node == node })
+	if !found {
 		return time.Time{}
 	}
 	v := l.snapshot.Load()

@@ -46,8 +46,34 @@ func (r *Record) prune(now time.Time) {
 		if oldestLog == nil || !mustDrop || !oldestLog.dropOldestSegment() {
 			return
 		}
-		r.markLostUntil(oldestTime.Time())
 	}
+}
+
+// mayBeFull reports whether the record may have deleted entries to stay within MaxBytes. It is then
+// smaller than that limit by one segment at most, which can exceed maxSegmentBytes by a block.
+func (r *Record) mayBeFull() bool {
+	var size int64
+	for _, l := range r.allLogs() {
+		size += l.snapshot.Load().segmentBytes()
+	}
+	return size > r.cfg.MaxBytes-maxSegmentBytes-maxSegmentBytes/4
+}
+
+// Since returns the time of the oldest entry. A full record ignores the tails, because the few
+// entries of a standby can be far older than those that were deleted.
+func (r *Record) Since() time.Time {
+	oldest := alert.MillisOf(time.Now())
+	mayBeFull := r.mayBeFull()
+	for _, l := range r.allLogs() {
+		v := l.snapshot.Load()
+		for i := 0; i < len(v.tail) && !mayBeFull; i++ {
+			oldest = min(oldest, v.tail[i].At)
+		}
+		if len(v.segments) > 0 && len(v.segments[0].blocks) > 0 {
+			oldest = min(oldest, v.segments[0].firstTime())
+		}
+	}
+	return oldest.Time()
 }
 
 func countDaysAfter(days map[int64]bool, at alert.Millis) (n int) {

@@ -117,8 +117,8 @@ func TestFewEntriesAreDeletedToo(t *testing.T) {
 		At:      alert.MillisOf(now),
 	}})
 	other.save()
-	b, _ := other.ExportFrom(0)
-	must(t, k.Import("scomc2", b))
+	parts, _ := other.Export(Holdings{}, new(MaxExportBytes))
+	must(t, k.Import(Part{Node: "scomc2", Block: parts[0].Block}))
 	for range 40 {
 		k.day(now, 3)
 		now = now.Add(oneDay)

@@ -71,27 +71,34 @@ type entrySource struct {
 func (r *Record) sources(from, to alert.Millis) []entrySource {
 	var sources []entrySource
 	for _, l := range r.allLogs() {
-		v := l.snapshot.Load()
-		if n := len(v.tail); n > 0 { // a tail is ordered by its last entry, so the latest leader's comes first
-			_, to := v.tail[n-1].timeSpan()
-			sources = append(sources, entrySource{node: l.node, tail: v.tail, blockHeader: blockHeader{to: to}})
-		}
-		for _, s := range v.segments {
-			for _, b := range s.blocks {
-				startsInTime := to == 0 || b.from <= to
-				if b.to >= from && startsInTime {
-					sources = append(sources, entrySource{
-						blockHeader: b.blockHeader,
-						markers:     b.markers,
-						path:        s.path,
-						offset:      b.offset,
-						node:        l.node,
-					})
-				}
+		sources = l.appendSources(sources, from, to)
+	}
+	slices.SortStableFunc(sources, func(a, b entrySource) int { return cmp.Compare(b.to, a.to) })
+	return sources
+}
+
+// appendSources appends the log's part of Record.sources.
+func (l *nodeLog) appendSources(sources []entrySource, from, to alert.Millis) []entrySource {
+	v := l.snapshot.Load()
+	if n := len(v.tail); n > 0 { // a tail is ordered by its last entry, so the latest leader's comes first
+		header := blockHeader{first: v.first, count: n}
+		_, header.to = v.tail[n-1].timeSpan()
+		sources = append(sources, entrySource{node: l.node, tail: v.tail, blockHeader: header})
+	}
+	for _, s := range v.segments {
+		for _, b := range s.blocks {
+			startsInTime := to == 0 || b.from <= to
+			if b.to >= from && startsInTime {
+				sources = append(sources, entrySource{
+					blockHeader: b.blockHeader,
+					markers:     b.markers,
+					path:        s.path,
+					offset:      b.offset,
+					node:        l.node,
+				})
 			}
 		}
 	}
-	slices.SortStableFunc(sources, func(a, b entrySource) int { return cmp.Compare(b.to, a.to) })
 	return sources
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -24,7 +25,7 @@ type Query struct {
 	// ended alerts do not use up maxAlerts. Alerts in the result may still have ended: check their
 	// Entries.
 	OnlyOpen bool
-	// Where, if set, must report true for an entry too.
+	// Where, if set, must report true for an entry too. It must not use FilterReason.
 	Where func(*Entry) bool
 	// ExtraIDs are alerts to include in the result even if no entry matches.
 	ExtraIDs []alert.ID
@@ -51,13 +52,7 @@ type Coverage struct {
 	Nodes   []string // the nodes that have entries
 	Since   time.Time
 	Until   time.Time
-	Missing []MissingNode
-}
-
-// MissingNode names a node whose entries after a given time are not available.
-type MissingNode struct {
-	Node  string
-	After time.Time
+	LastGap Entry // the newest marker with OutcomeGap; zero if there is none
 }
 
 // Alert holds the entries of one alert.
@@ -122,7 +117,7 @@ func (r *Record) Search(ctx context.Context, q Query) SearchResult {
 			return false
 		}
 		collected.add(i, e)
-		if len(collected.added) >= maxResultEntries {
+		if collected.size >= maxResultEntries {
 			collected.limitReachedAt = e.At
 		}
 		return collected.limitReachedAt == 0
@@ -150,10 +145,16 @@ func (q *Query) selects(e *Entry) bool {
 	isWantedNotFound := q.IncludeNotFound && e.IsNotFound()
 	hasOutcome := len(q.Outcomes) == 0 || slices.Contains(q.Outcomes, e.Outcome) || isWantedNotFound
 	hasDelay := q.MinDelay <= 0 || e.Delay > q.MinDelay
-	if q.Where != nil && !q.Where(e) {
+	if e.ID.IsZero() || !hasOutcome || !hasDelay || !q.matchesWildcards(e) {
 		return false
 	}
-	return !e.ID.IsZero() && hasOutcome && hasDelay && q.matchesWildcards(e)
+	part := *e
+	for part.Pipeline = range strings.SplitSeq(e.Pipeline, listSeparator) {
+		if q.Where == nil || q.Where(&part) {
+			return true
+		}
+	}
+	return false
 }
 
 // maxEndedAlerts limits the ended alerts that a search remembers to about 25 MB.
@@ -178,6 +179,7 @@ type collector struct {
 	indexByID     map[alert.ID]int // positions in result.Alerts
 	added         map[entryKey]struct{}
 	addedPerBlock map[blockKey]int
+	size          int // of the result, in entries
 	// limitReachedAt is how far back the search got before it reached a limit on memory, or zero.
 	limitReachedAt alert.Millis
 }
@@ -194,7 +196,8 @@ func (c *collector) add(i int, e *Entry) {
 	key := entryKey{node: e.Node, number: e.Number}
 	if _, duplicate := c.added[key]; !duplicate {
 		c.added[key] = struct{}{}
-		c.result.Alerts[i].Entries = append(c.result.Alerts[i].Entries, *e)
+		c.result.Alerts[i].Entries = e.appendForEachPipeline(c.result.Alerts[i].Entries)
+		c.size += e.pipelineCount()
 		c.addedPerBlock[blockKey{node: e.Node, number: e.blockFirst}]++
 	}
 }
@@ -204,7 +207,7 @@ func (c *collector) add(i int, e *Entry) {
 func (r *Record) addRemainingEntries(ctx context.Context, c *collector) {
 	result := c.result
 	result.Coverage = r.coverage()
-	oldest := alert.Millis(0)
+	beginnings := map[string]Entry{} // the oldest OutcomeRecordBegan of each node so far
 	limit := maxResultEntries
 	if c.limitReachedAt != 0 { // the matches have used up the limit, so allow as much again
 		limit *= 2
@@ -212,7 +215,7 @@ func (r *Record) addRemainingEntries(ctx context.Context, c *collector) {
 
 	var decoder blockDecoder
 	for _, src := range r.sources(0, 0) {
-		if ctx.Err() != nil || src.to < c.limitReachedAt || len(c.added) >= limit {
+		if ctx.Err() != nil || src.to < c.limitReachedAt || c.size >= limit {
 			result.StoppedAt = max(result.StoppedAt, cmp.Or(src.to, 1))
 			break
 		}
@@ -230,14 +233,18 @@ func (r *Record) addRemainingEntries(ctx context.Context, c *collector) {
 				c.add(at, &rest[i])
 			}
 		}
+		if began, known := beginnings[src.node]; known && src.to < began.At { // the node has lost an earlier log
+			began.Detail = gapAfterReset
+			result.Coverage.addGap(&began)
+		}
 		for i := range markers {
-			e := &markers[i]
-			switch at := e.At.Time(); {
+			switch e := &markers[i]; {
 			case e.IsOutage():
 				result.Outages = append(result.Outages, *e)
-			case e.Outcome == alert.OutcomeRecordBegan && (oldest == 0 || e.At < oldest):
-				oldest = e.At
-				result.Coverage.Since = at
+			case e.Outcome == alert.OutcomeGap:
+				result.Coverage.addGap(e)
+			case e.Outcome == alert.OutcomeRecordBegan:
+				beginnings[src.node] = *e
 			}
 		}
 	}
@@ -337,24 +344,18 @@ func (m *markerList) entries() []Entry {
 	return m.list
 }
 
-// coverage estimates the Coverage without reading a block. Since comes from the oldest block; an
-// OutcomeRecordBegan entry is more exact.
 func (r *Record) coverage() Coverage {
-	coverage := Coverage{Until: time.Now()}
+	coverage := Coverage{Since: r.Since(), Until: time.Now()}
 	for _, l := range r.allLogs() {
-		v := l.snapshot.Load()
-		if len(v.segments)+len(v.tail) == 0 {
-			continue
-		}
-		coverage.Nodes = append(coverage.Nodes, l.node)
-		for _, s := range v.segments {
-			if len(s.blocks) > 0 {
-				if at := s.blocks[0].to.Time(); coverage.Since.IsZero() || at.Before(coverage.Since) {
-					coverage.Since = at
-				}
-				break
-			}
+		if v := l.snapshot.Load(); len(v.segments)+len(v.tail) > 0 {
+			coverage.Nodes = append(coverage.Nodes, l.node)
 		}
 	}
 	return coverage
+}
+
+func (c *Coverage) addGap(e *Entry) {
+	if e.At > c.LastGap.At {
+		c.LastGap = *e
+	}
 }

@@ -128,3 +128,19 @@ func (s *segment) newestTime() (at alert.Millis) {
 	}
 	return at
 }
+
+// firstTime returns when the segment's first entry was written. A block's header does not tell,
+// since its time span begins with a change in SCOM, which can be months older.
+func (s *segment) firstTime() alert.Millis {
+	var decoder blockDecoder
+	first := &s.blocks[0]
+	b, err := decoder.readBlock(&entrySource{blockHeader: first.blockHeader, path: s.path, offset: first.offset})
+	if err != nil || decoder.readColumns(&first.blockHeader, b) != nil {
+		return first.to
+	}
+	times, err := decoder.numbers(&first.blockHeader, atColumn)
+	if err != nil {
+		return first.to
+	}
+	return alert.Millis(times[0])
+}

@@ -16,7 +16,7 @@ func TestNobodyWhoNotesWaitsForTheDisk(t *testing.T) {
 	pipe := filepath.Join(r.cfg.Dir, "scomc2"+tailSuffix) // to open it takes until somebody writes to it
 	must(t, syscall.Mkfifo(pipe, 0o600))
 	taken, noted := make(chan error, 1), make(chan struct{})
-	go func() { taken <- r.Import("scomc2", nil) }()
+	go func() { taken <- r.Import(Part{Node: "scomc2", Block: new(blockEncoder).encode(nil, []Entry{{}}, 1)}) }()
 	writer, err := os.OpenFile(pipe, os.O_WRONLY, 0) // now the reader is in the middle
 	must(t, err)
 	go func() {
