@@ -38,7 +38,7 @@ func planExtendMute(_ *server, status v1.Status, f formValues) ([]string, error)
 	return text, nil
 }
 
-func (s *server) extendMute(r *http.Request, _ string, f formValues) (writeResult, error) {
+func (s *server) extendMute(r *http.Request, by string, f formValues) (writeResult, error) {
 	failed := writeResult{auditText: "extend mute " + human.Clip(v1.OneLine(f["id"]), 40)}
 	mute, err := findOperatorsMute(s.deps.Status(), f["id"])
 	if err != nil {
@@ -51,7 +51,7 @@ func (s *server) extendMute(r *http.Request, _ string, f formValues) (writeResul
 	if err != nil {
 		return failed, err
 	}
-	mute, err = s.deps.Actions.ExtendMute(r.Context(), mute.ID, until)
+	mute, err = s.deps.Actions.ExtendMute(r.Context(), mute.ID, until, by)
 	if err != nil {
 		return failed, err
 	}

@@ -69,12 +69,16 @@ type Deps struct {
 	ExchangeMemberHeader func(header, host string) string
 }
 
-// Records gives access to the record of alerts and the history of delivery. It must be safe for
+// Records gives access to the record of alerts, the journal and the history of delivery. It must be safe for
 // concurrent use.
 type Records interface {
 	// Trace returns the outcomes and timelines of the alerts that match q. Its error may wrap
 	// ErrTooManySearches, ErrInvalidQuery or ErrNoRecord.
 	Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error)
+	// ListJournal returns a page of the journal, and Report its sums. Their errors may wrap
+	// ErrTooManySearches, ErrInvalidPeriod or ErrNoRecord.
+	ListJournal(ctx context.Context, q v1.JournalQuery) (v1.Journal, error)
+	Report(ctx context.Context, q v1.JournalQuery) (v1.Report, error)
 	// History summarises the delivery of the last days.
 	History() v1.History
 	// Minutes calls each for every recorded minute, oldest first, until each returns an error.
@@ -116,7 +120,7 @@ type Actions interface {
 	EndMute(ctx context.Context, id, by string) (v1.Mute, error)
 	// ExtendMute moves the end of a mute that has not ended to a later time. The error may wrap
 	// ErrMuteNotFound or ErrNotExtended.
-	ExtendMute(ctx context.Context, id string, until time.Time) (v1.Mute, error)
+	ExtendMute(ctx context.Context, id string, until time.Time, by string) (v1.Mute, error)
 	// PreviewMute validates a request as Mute does, and reports which alerts match. It waits up to
 	// 8 s for SCOM, and succeeds even if SCOM is unreachable.
 	PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePreview, error)

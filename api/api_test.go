@@ -119,6 +119,17 @@ func (*node) SendOpen(_ context.Context, o v1.OpenOrder) (v1.OpenSent, error) {
 
 func (n *node) History() v1.History { return n.past }
 
+func (*node) ListJournal(_ context.Context, q v1.JournalQuery) (v1.Journal, error) {
+	return v1.Journal{Missing: []v1.JournalGap{}, Entries: []v1.JournalEntry{{Kind: v1.KindPage, Name: q.Text}}}, nil
+}
+
+func (*node) Report(context.Context, v1.JournalQuery) (v1.Report, error) {
+	dba := v1.TeamReport{Destination: "dba", Kind: v1.KindPage, Pages: 3, PagesByDay: []int{1, 2}}
+	dba.TopAlerts = []v1.PageCount{{Name: "Disk is full", Pages: 3}}
+	dba.TopServers = []v1.PageCount{{Name: "sql07", Pages: 3}}
+	return v1.Report{Missing: []v1.JournalGap{}, Days: []string{"2026-01-02", "2026-01-03"}, Total: dba, ByTeam: []v1.TeamReport{dba}}, nil
+}
+
 // List has one row, which is named after the filter's text.
 func (*node) List(q v1.AlertQuery) v1.AlertList {
 	row := v1.AlertRow{Alert: "5d0c6c2e", Name: "open " + q.Text, Count: 1, Standing: v1.StandingPaged}

@@ -2,40 +2,42 @@ package api
 
 import (
 	"encoding/csv"
-	"fmt"
+	"errors"
 	"net/http"
 	"strconv"
 	"strings"
 
+	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/kit/human"
 )
 
-// historyPage serves the history of delivery as a page, as the page's content without the layout,
-// or as CSV.
+// historyPage serves the report and the history of delivery as a page, the history alone without the
+// layout, or its minutes as CSV.
 func (s *server) historyPage(w http.ResponseWriter, r *http.Request) {
-	form := r.URL.Query()
-	if format := form.Get("format"); format != "" && format != "csv" {
-		writeError(w, fmt.Errorf("%w: format=%s; it can be csv", errBadRequest, human.Clip(format, 40)))
+	q, frame, err := s.journalQueryOf(r)
+	switch {
+	case err != nil:
+		writeError(w, err)
 		return
-	}
-	if form.Get("format") == "csv" {
+	case wantsCSV(r):
 		s.writeHistoryCSV(w, r)
+		return
+	case r.URL.Query().Get("as") == "part":
+		text, err := s.pages.HistoryFragment(frame, s.deps.Records.History())
+		writePage(w, http.StatusOK, text, err)
 		return
 	}
 
-	frame, err := s.frame(r)
-	if err != nil {
-		writeError(w, err)
-		return
+	view := page.Report{Frame: frame, Asked: q}
+	code := http.StatusOK
+	if view.Report, err = s.sumJournal(r.Context(), q); err != nil {
+		code, view.Outcome = errorOutcome(err)
 	}
-	var text string
-	if form.Get("as") == "part" {
-		text, err = s.pages.HistoryFragment(frame, s.deps.Records.History())
-	} else {
-		text, err = s.renderLivePage(r.Context(), "history", frame)
+	if !errors.Is(err, ErrInvalidPeriod) { // the rest of the page needs no record
+		code = http.StatusOK
 	}
-	writePage(w, http.StatusOK, text, err)
+	text, err := s.pages.History(view, s.deps.Records.History())
+	writePage(w, code, text, err)
 }
 
 func (s *server) history(w http.ResponseWriter, _ *http.Request) {
@@ -48,8 +50,7 @@ var historyColumns = []string{"minute", "state", "seconds not delivering", "seco
 
 // writeHistoryCSV writes a row for each recorded minute of the last 32 days.
 func (s *server) writeHistoryCSV(w http.ResponseWriter, r *http.Request) {
-	w.Header().Set("Content-Type", "text/csv; charset=utf-8")
-	w.Header().Set("Content-Disposition", `attachment; filename="scomconnector-history.csv"`)
+	setCSVHeaders(w, "history")
 	if r.Method == http.MethodHead {
 		return
 	}
@@ -59,19 +60,11 @@ func (s *server) writeHistoryCSV(w http.ResponseWriter, r *http.Request) {
 		number := strconv.Itoa
 		out.Write([]string{ //nolint:errcheck // Error has it
 			m.From.UTC().Format("2006-01-02 15:04"), string(m.Level), number(m.StoppedSeconds), number(m.DegradedSeconds),
-			escapeFormula(strings.Join(m.Leaders, " ")), number(m.Delivered),
+			v1.SpreadsheetText(strings.Join(m.Leaders, " ")), number(m.Delivered),
 			number(m.HeldBack), number(m.Late), strconv.FormatFloat(m.DelaySeconds, 'f', 1, 64), number(m.Settings),
-			escapeFormula(m.Why),
+			v1.SpreadsheetText(m.Why),
 		})
 		return out.Error()
 	})
 	out.Flush()
-}
-
-// escapeFormula keeps a spreadsheet from interpreting text as a formula.
-func escapeFormula(text string) string {
-	if text != "" && strings.ContainsRune("=+-@\t\r", rune(text[0])) {
-		return "'" + text
-	}
-	return text
 }

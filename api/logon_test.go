@@ -39,7 +39,7 @@ func (p *fakePeople) Add(_ context.Context, person v1.Person, hash string) error
 	return nil
 }
 
-func (p *fakePeople) Remove(context.Context, string) (string, error) {
+func (p *fakePeople) Remove(context.Context, string, string) (string, error) {
 	p.byHash.Clear()
 	return "", nil
 }

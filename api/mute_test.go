@@ -40,7 +40,7 @@ func (*node) EndMute(_ context.Context, id, _ string) (v1.Mute, error) {
 	return v1.Mute{ID: id, MuteSelection: v1.MuteSelection{Host: "web01"}, From: before(time.Hour), Until: before(0), HeldBack: new(2)}, nil
 }
 
-func (*node) ExtendMute(_ context.Context, id string, until time.Time) (v1.Mute, error) {
+func (*node) ExtendMute(_ context.Context, id string, until time.Time, _ string) (v1.Mute, error) {
 	return v1.Mute{ID: id, Until: until}, nil
 }
 

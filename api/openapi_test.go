@@ -117,6 +117,7 @@ func TestOpenAPINamesEveryField(t *testing.T) {
 		reflect.TypeFor[v1.SettingsPreview](), reflect.TypeFor[v1.ProxyPasswordOrder](), reflect.TypeFor[v1.ProxyPasswords](),
 		reflect.TypeFor[v1.SettingsApplied](), reflect.TypeFor[v1.ParkedList](), reflect.TypeFor[v1.ParkedPayload](), reflect.TypeFor[v1.ParkedRetried](), reflect.TypeFor[v1.Vanished](),
 		reflect.TypeFor[v1.CloseAnswer](), reflect.TypeFor[v1.OutboxList](), reflect.TypeFor[v1.ParkedRequestList](),
+		reflect.TypeFor[v1.Journal](), reflect.TypeFor[v1.Report](),
 		reflect.TypeFor[v1.Members](), reflect.TypeFor[v1.Leadership](), reflect.TypeFor[v1.LogLevel](),
 		reflect.TypeFor[v1.CursorList](), reflect.TypeFor[v1.RewindOrder](), reflect.TypeFor[v1.Rewound](), reflect.TypeFor[v1.TryOrder](), reflect.TypeFor[v1.Tried](), reflect.TypeFor[v1.Trace](), reflect.TypeFor[v1.Simulation](), reflect.TypeFor[v1.Sent](), reflect.TypeFor[v1.History](),
 		reflect.TypeFor[v1.Plan](), reflect.TypeFor[v1.MuteList](), reflect.TypeFor[v1.MuteOrder](), reflect.TypeFor[v1.MutePreview](),

@@ -40,8 +40,6 @@ func (s *server) renderLivePage(ctx context.Context, name string, frame page.Fra
 		return s.pages.Overview(frame, s.deps.Records.History(), s.alertList(ctx, v1.AlertQuery{}))
 	case "alerts":
 		return s.renderOpenAlerts(ctx, frame)
-	case "history":
-		return s.pages.History(frame, s.deps.Records.History())
 	case "destinations":
 		return s.pages.Destinations(frame, s.redactedSettingValues(frame.Config))
 	case "mutes":

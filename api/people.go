@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/text/unicode/norm"
@@ -28,7 +29,7 @@ type People interface {
 	Add(ctx context.Context, p v1.Person, hash string) error
 	// Remove ends the access of all people with this name, in any letter case. The warning names the
 	// nodes that have missed that.
-	Remove(ctx context.Context, name string) (warning string, err error)
+	Remove(ctx context.Context, name, by string) (warning string, err error)
 }
 
 var (
@@ -44,7 +45,9 @@ var (
 )
 
 // personName has no brackets, so that no person looks like "alice (operator token)".
-var personName = regexp.MustCompile(`^[\pL\pN][\pL\pM\pN ._@'\\-]{0,63}$`)
+var personName = sync.OnceValue(func() *regexp.Regexp { // compiling it would delay every command
+	return regexp.MustCompile(`^[\pL\pN][\pL\pM\pN ._@'\\-]{0,63}$`)
+})
 
 func (s *server) people(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, v1.PersonList{People: s.deps.People.List()})
@@ -62,7 +65,7 @@ func (s *server) checkNewPerson(typed string) (name string, err error) {
 	switch {
 	case exists:
 		return name, fmt.Errorf("%w: %s", errPersonExists, name)
-	case !personName.MatchString(name), strings.HasSuffix(strings.ToLower(name), " token"): // as the shared ones are called
+	case !personName().MatchString(name), strings.HasSuffix(strings.ToLower(name), " token"): // as the shared ones are called
 		return name, errPersonName
 	}
 	return name, nil
@@ -104,12 +107,12 @@ var removePersonAction = operatorAction{
 		name, err := s.checkKnownPerson(f["name"])
 		return []string{"The token of " + name + " stops working at once, and their browsers are logged off. Their mutes stay."}, err
 	},
-	do: func(s *server, r *http.Request, _ string, f formValues) (writeResult, error) {
+	do: func(s *server, r *http.Request, by string, f formValues) (writeResult, error) {
 		name, err := s.checkKnownPerson(f["name"])
 		if err != nil {
 			return writeResult{}, err
 		}
-		warning, err := s.deps.People.Remove(r.Context(), name)
+		warning, err := s.deps.People.Remove(r.Context(), name, by)
 		return writeResult{body: v1.RemovedPerson{Name: name, Warning: warning}, auditText: "people: " + name + " removed"}, err
 	},
 }

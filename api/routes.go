@@ -35,6 +35,8 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	s.handleOnLeader(http.MethodGet, alertsPath, writeRoute{}, s.listAlerts)
 	s.handleOnLeader(http.MethodGet, alertsPath+"/{id}", writeRoute{}, s.describeAlert)
 	s.handleOnLeader(http.MethodGet, tracePath, writeRoute{}, s.searchRecord)
+	s.handleOnLeader(http.MethodGet, journalPath, writeRoute{}, forWitness(Records.ListJournal, s))
+	s.handleOnLeader(http.MethodGet, reportPath, writeRoute{}, forWitness(Records.Report, s))
 
 	get("/healthz", http.HandlerFunc(s.healthz))
 	get("/readyz", http.HandlerFunc(s.readyz))
@@ -70,6 +72,9 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	read(tracePath, s.trace)
 	read("/history", s.historyPage)
 	read("/api/v1/history", s.history)
+	read("/journal", s.journalPage)
+	read(journalPath, s.journal)
+	read(reportPath, s.report)
 	read("/alerts", s.alertsPage)
 	read("/alerts/{id}", s.alertPage)
 	read(alertsPath, s.openAlerts)

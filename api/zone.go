@@ -22,12 +22,8 @@ var zoneNamePattern = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_+/-]{0,63}$`)
 // zoneOf returns the reader's time zone: from the URL, else from the browser's cookie, else the
 // node's. The zone is not nil even with an error.
 func (s *server) zoneOf(r *http.Request) (*time.Location, error) {
-	if form := r.URL.Query(); form.Get("offset") != "" {
-		minutes, err := parseZoneOffset(form.Get("offset"))
-		if err != nil {
-			return s.defaultZone, err
-		}
-		return time.FixedZone(human.Truncate(form.Get("zone"), 20), minutes*60), nil
+	if form := r.URL.Query(); form.Get("offset") != "" || form.Get("zone") != "" {
+		return s.namedZone(form.Get("zone"), form.Get("offset"))
 	}
 
 	cookie, err := r.Cookie(zoneCookie)
@@ -35,6 +31,26 @@ func (s *server) zoneOf(r *http.Request) (*time.Location, error) {
 		return s.defaultZone, nil //nolint:nilerr // there is no cookie
 	}
 	return s.parseZone(cookie.Value), nil
+}
+
+// namedZone returns the zone that a URL names. An abbreviation is ambiguous, so it has daylight saving
+// rules only if it is the node's own.
+func (s *server) namedZone(name, offset string) (*time.Location, error) {
+	isRegion := strings.Contains(name, "/") || name == "UTC" && offset == ""
+	if isRegion && zoneNamePattern.MatchString(name) {
+		if zone, err := time.LoadLocation(name); err == nil {
+			return zone, nil
+		}
+	}
+	if offset == "" {
+		return s.defaultZone, fmt.Errorf("%w: zone must be a name such as Europe/Berlin, or come with offset", errBadRequest)
+	}
+	minutes, err := parseZoneOffset(offset)
+	ownName, ownOffset := time.Now().In(s.defaultZone).Zone()
+	if err != nil || name == ownName && minutes*60 == ownOffset {
+		return s.defaultZone, err
+	}
+	return time.FixedZone(human.Truncate(name, 20), minutes*60), nil
 }
 
 // parseZone reads a zone in the form of zoneCookie. It returns the node's zone for any other text.

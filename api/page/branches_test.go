@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"html/template"
 	"net/url"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -81,7 +83,8 @@ func renderGeneratedPages(p *Pages, g *templatetest.Generator) error {
 		errorOf(p.Alert(generateAlert(g, f))),
 		errorOf(p.Logon(templatetest.Generate[Logon](g))),
 		errorOf(p.Mutes(f)),
-		errorOf(p.History(f, history)),
+		errorOf(p.History(generateReport(g, f), history)),
+		errorOf(p.Journal(generateJournal(g, f))),
 		errorOf(p.HistoryFragment(f, history)),
 		errorOf(p.Destinations(f, selection)),
 		errorOf(p.System(f)),
@@ -187,6 +190,32 @@ func generateAlert(g *templatetest.Generator, f Frame) Alert {
 		a.Detail.State = templatetest.Pick(g, alert.StateNew, alert.StateAcknowledged, alert.StateClosed)
 	}
 	return a
+}
+
+func generateJournal(g *templatetest.Generator, f Frame) Journal {
+	j := templatetest.Generate[Journal](g)
+	j.Frame = f
+	for i := range j.Journal.Entries {
+		e := &j.Journal.Entries[i]
+		e.Kind = templatetest.Pick(g, v1.KindPage, v1.KindSettings)
+		e.Why = templatetest.Pick(g, "new", "end")
+		e.Details = slices.Repeat(e.Details, templatetest.Pick(g, 1, maxUnfoldedDetails+1))
+	}
+	return j
+}
+
+func generateReport(g *templatetest.Generator, f Frame) Report {
+	r := templatetest.Generate[Report](g)
+	r.Frame = f
+	r.Report.Days = strings.Fields("2026-01-01 2026-01-02 2026-01-03 2026-01-04 2026-01-05 2026-01-06 2026-01-07")
+	r.Report.Total.PagesByDay = []int{0, 1, 2, 3, 4, 5, 6}
+	r.Report.Total.Kind = templatetest.Pick(g, v1.KindPage, v1.KindMessage)
+	r.Report.Total.Pages = templatetest.Pick(g, 0, 1, 21)
+	for i := range r.Report.ByTeam {
+		r.Report.ByTeam[i].Kind = templatetest.Pick(g, v1.KindPage, v1.KindMessage)
+		r.Report.ByTeam[i].Pages = templatetest.Pick(g, 0, 1, 21)
+	}
+	return r
 }
 
 // generateHistory returns up to three days of history, with bars for the last hour.

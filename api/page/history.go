@@ -18,7 +18,6 @@ type historyView struct {
 	Length   string // the period that the charts cover; empty if there is no history yet
 	Headline string
 	Details  string
-	Totals   []historyTotal
 	Charts   template.HTML
 	Settings string // legend for the dashed lines that mark changes of the settings; empty if there are none
 
@@ -27,8 +26,6 @@ type historyView struct {
 	Week []historyDay // empty while the charts cover the whole history
 }
 
-type historyTotal struct{ Name, Count string }
-
 // faultTable lists outages or degraded periods, newest first.
 type faultTable struct {
 	Rows  []faultTableRow
@@ -36,7 +33,7 @@ type faultTable struct {
 }
 
 // maxListedFaults limits the rows of a faultTable. A destination that flaps for a week causes
-// thousands of faults, and the page is sent again every few seconds.
+// thousands of faults.
 const maxListedFaults = 50
 
 type faultTableRow struct {
@@ -52,12 +49,17 @@ type historyDay struct {
 	Drawing      template.HTML
 }
 
-// History renders the page of charts, uptime and outages.
-func (p *Pages) History(f Frame, h v1.History) (string, error) {
-	return p.render(f, layout{Page: "history", Title: "History", Live: true}, newHistoryView(f, h))
+// History renders the page of the report, the uptime and the outages. It is not refreshed, because
+// the report is costly and has a form.
+func (p *Pages) History(r Report, h v1.History) (string, error) {
+	view := struct {
+		Report Report
+		Past   historyView
+	}{r, newHistoryView(r.Frame, h)}
+	return p.render(r.Frame, layout{Page: "history", Title: "History"}, view)
 }
 
-// HistoryFragment renders the content of the History page without the layout.
+// HistoryFragment renders the uptime and the outages without the layout.
 func (p *Pages) HistoryFragment(f Frame, h v1.History) (string, error) {
 	return p.execute(f, "past", newHistoryView(f, h))
 }
@@ -74,7 +76,6 @@ func newHistoryView(f Frame, h v1.History) historyView {
 		Length:   t.lengthText(),
 		Headline: t.headline(a),
 		Details:  a.details(),
-		Totals:   t.totals(),
 		Charts:   t.drawCharts(),
 		Week:     t.week(),
 	}
@@ -127,21 +128,6 @@ func (a availability) details() string {
 		sentences = append(sentences, "The connector was degraded for "+human.Duration(a.degraded)+".")
 	}
 	return strings.Join(sentences, " ")
-}
-
-// totals returns the sums over all bars.
-func (t *timeline) totals() []historyTotal {
-	var delivered, filtered, late int
-	for _, s := range t.bars {
-		delivered += s.Delivered
-		filtered += s.HeldBack
-		late += s.Late
-	}
-	return []historyTotal{
-		{"Delivered", human.Number(delivered)},
-		{"Filtered out", human.Number(filtered)},
-		{"Over 1 min late", human.Number(late)},
-	}
 }
 
 // startText formats the start of a fault to the minute, with the date unless it is today.

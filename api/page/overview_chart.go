@@ -37,7 +37,7 @@ func (*Pages) newChart(f Frame, h v1.History) chart {
 	result.Peak = history.peakText(delivered)
 	var b strings.Builder
 	b.WriteString(`<svg height="116" aria-hidden="true">`)
-	history.drawBars(&b, 2, 80, "bar", delivered)
+	history.drawBars(&b, 2, 80, delivered)
 	history.drawStates(&b, 86, 12, history.from, history.to)
 	history.drawAxis(&b, 98, 102)
 	b.WriteString(`</svg>`)

@@ -121,7 +121,7 @@ func (t *timeline) intervalText(from, to time.Time) string {
 }
 
 // drawBars draws a series as bars on a baseline.
-func (t *timeline) drawBars(b *strings.Builder, y, height int, class string, s series) {
+func (t *timeline) drawBars(b *strings.Builder, y, height int, s series) {
 	barCount := float64(len(s.values))
 	maxBarHeight := float64(height)
 	if barCount <= maxLabelledBars {
@@ -150,8 +150,8 @@ func (t *timeline) drawBars(b *strings.Builder, y, height int, class string, s s
 
 	fmt.Fprintf(b, `<line class="grid" x2="100%%" y1="%d.5" y2="%[1]d.5"/>`, y+height)
 	fmt.Fprintf(b,
-		`<svg y="%d" width="100%%" height="%d" viewBox="0 0 %.0f %[2]d" preserveAspectRatio="none"><path class="%[4]s" d="%s"/></svg>`,
-		y, height, barCount, class, path.String())
+		`<svg y="%d" width="100%%" height="%d" viewBox="0 0 %.0f %[2]d" preserveAspectRatio="none"><path class="bar" d="%[4]s"/></svg>`,
+		y, height, barCount, path.String())
 }
 
 // xPercent returns the horizontal position of a time in the charts, from 0 to 100.
@@ -193,8 +193,7 @@ func (t *timeline) drawAxis(b *strings.Builder, top, bottom int) {
 	}
 }
 
-// drawCharts returns the SVG of the History page. The charts of filtered changes and of delays are
-// left out if they would be empty.
+// drawCharts returns the SVG of the History page. The chart of delays is left out if it would be empty.
 func (t *timeline) drawCharts() template.HTML {
 	var b strings.Builder
 	y := 0
@@ -204,9 +203,9 @@ func (t *timeline) drawCharts() template.HTML {
 		draw(y + 18)
 		y += 18 + height + 8
 	}
-	addBarChart := func(name, class string, height int, s series) {
+	addBarChart := func(name string, height int, s series) {
 		addRow(name, t.peakText(s), height, func(y int) {
-			t.drawBars(&b, y, height, class, s)
+			t.drawBars(&b, y, height, s)
 			for _, bar := range t.settingsChanges() {
 				fmt.Fprintf(&b, `<line class="mark" x1="%.1f%%" x2="%.1[1]f%%" y1="%d" y2="%d"/>`,
 					t.xPercent(bar.From), y, y+height)
@@ -214,12 +213,9 @@ func (t *timeline) drawCharts() template.HTML {
 		})
 	}
 
-	addBarChart("Delivered", "bar", 70, t.newSeries(deliveredIn, countText))
-	if s := t.newSeries(func(s v1.HistorySlot) float64 { return float64(s.HeldBack) }, countText); s.maxValue > 0 {
-		addBarChart("Filtered out", "held1", 36, s)
-	}
+	addBarChart("Delivered", 70, t.newSeries(deliveredIn, countText))
 	if s := t.newSeries(func(s v1.HistorySlot) float64 { return math.Ceil(s.DelaySeconds) }, delayText); s.maxValue > 0 {
-		addBarChart("Longest delay", "bar", 36, s)
+		addBarChart("Longest delay", 36, s)
 	}
 	addRow("State", "", 18, func(y int) { t.drawStates(&b, y, 18, t.from, t.to) })
 	if !t.isSingleNode {
@@ -317,16 +313,13 @@ func (t *timeline) drawLinks(b *strings.Builder, height int) {
 		to := part[len(part)-1].From.Add(t.step)
 		worst := v1.NoNode
 		delivered := 0
-		filtered := 0
 		for _, s := range part {
 			delivered += s.Delivered
-			filtered += s.HeldBack
 			if slices.Index(levelPrecedence, s.Level) > slices.Index(levelPrecedence, worst) {
 				worst = s.Level
 			}
 		}
-		title := fmt.Sprintf("%s: %s; %s delivered, %s filtered out",
-			t.intervalText(from, to), historyLevelText(worst), human.Number(delivered), human.Number(filtered))
+		title := fmt.Sprintf("%s: %s; %s delivered", t.intervalText(from, to), historyLevelText(worst), human.Number(delivered))
 		fmt.Fprintf(b,
 			`<a href="%s" tabindex="-1"><rect class="hit" x="%.2f%%" width="%.2f%%" height="%d"><title>%s</title></rect></a>`,
 			template.HTMLEscapeString(alertsBetweenURL(from, to)), t.xPercent(from), t.xPercent(to)-t.xPercent(from),

@@ -48,7 +48,7 @@ func newRootCommand(t terminal) *cobra.Command {
 		newPeopleCommand(), newMembersCommand(), newMaintenanceCommand(), newTransferCommand(), newTakeoverCommand(),
 		newUpgradeCommand(), newLogsCommand(), newLogLevelCommand())
 	addGroup(root, "Fix deliveries",
-		newTraceCommand(), newSendCommand(), newTryCommand(), newParkedCommand(), newOutboxCommand(),
+		newTraceCommand(), newJournalCommand(), newSendCommand(), newTryCommand(), newParkedCommand(), newOutboxCommand(),
 		newCursorsCommand(), newReconcileCommand())
 	addGroup(root, "For SCOM's administrators", newAgentsCommand(), newAgentCertCommand())
 	root.AddCommand(packageCommands()...)

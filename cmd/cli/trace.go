@@ -68,9 +68,7 @@ Exit code: 0 if the search ran, even if nothing matched.`,
 				"trace needs something to search for: part of a host, alert name or object, an ID, a time, or --last")}
 		}
 
-		zone, offset := time.Now().Zone()
-		query.Zone = zone
-		query.Offset = offset / 60
+		query.Zone, query.Offset = localZone()
 		found, err := n.Trace(ctx, query)
 		if err != nil {
 			return err

@@ -58,8 +58,7 @@ func TestTraceGroupsAnAlertsDestinationsByOutcome(t *testing.T) {
                 About m1.
                 The outcome is the same at m2, m3 and m4.
 DELIVERED       About d1.
-                About d2.
-FILTERED OUT    At f1, f2, f3 and f4.`
+                About d2.`
 
 	var out strings.Builder
 	printTrace(terminal{out: &out}, found, false)

@@ -16,6 +16,7 @@ func (n *node) alarmSenderConfig() alarm.SenderConfig {
 		Dial:    n.opts.Dial,
 		Lockout: n.opts.lockout,
 		Metrics: n.publisherMetrics,
+		Journal: n.journal,
 		Log:     n.log,
 	}
 }

@@ -43,7 +43,6 @@ func TestEveryReleasedRequestIsAnswered(t *testing.T) {
 		`{"ask":"settings","settings":"eyJGaWx0ciI6MX0="}`:                  `Filtr`,
 		`{"ask":"certificates"}`:                                            `{`,
 		`{"ask":"report"}`:                                                  `"level"`,
-		`{"ask":"record","after":7}`:                                        `"kept":false`,
 		`{"ask":"unrecorded","words":["sql07"]}`:                            `"moreWaiting":false`,
 		`{"ask":"shown","now":true,"key":` + id + `}`:                       `"Known":false`,
 		`{"ask":"history","after":7}`:                                       `{`,

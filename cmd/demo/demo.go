@@ -13,6 +13,7 @@ import (
 	"os/signal"
 	"sync"
 	"syscall"
+	"time"
 )
 
 // Options configure Run.
@@ -53,6 +54,7 @@ func Run(ctx context.Context, to io.Writer, isTerminal bool, opts Options) (err 
 	}
 	defer env.Close()
 	env.createPage()
+	writePastWeek(ctx, env.nodes[0], time.Now())
 	out.printLine("Starting the demo. Its files and logs are in %s", dir)
 
 	var wg sync.WaitGroup

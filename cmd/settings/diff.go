@@ -23,6 +23,8 @@ type Change struct {
 	// Hidden is set if both values are secrets that display alike. If the old text is masked, the
 	// secrets may be equal.
 	Hidden bool `json:"hidden,omitempty"`
+	// Destination is the Name of the entry of Destinations that has the key, if there is one.
+	Destination string `json:"-"`
 }
 
 // Difference describes the effect of replacing one settings text with another.
@@ -61,6 +63,19 @@ func Diff(old, text []byte) (Difference, error) {
 	return d, nil
 }
 
+// ChangesForReaders is like Diff, but hides all that Shortened hides. It returns nothing if a text
+// is not JSON.
+func ChangesForReaders(old, text []byte) []Change {
+	oldRoot, oldFault := ParseJSON("", old)
+	newRoot, newFault := ParseJSON("", text)
+	if oldFault != nil || newFault != nil {
+		return nil
+	}
+	w := differ{secretKeys: secretKeys(), isForReaders: true, result: &Difference{}}
+	w.compareObjects("", &oldRoot, &newRoot)
+	return w.result.Changes
+}
+
 // countChanges returns the number of keys that two texts set differently, or 0 if one is not JSON.
 // A masked secret in text is not a change.
 func countChanges(old, text []byte) int {
@@ -76,13 +91,23 @@ func countChanges(old, text []byte) int {
 
 // differ walks two syntax trees and collects their differences.
 type differ struct {
-	secretKeys map[string]bool
-	result     *Difference
+	secretKeys   map[string]bool
+	isForReaders bool
+	destination  string // the Name of the entry that is being compared
+	result       *Difference
+}
+
+// enter notes the destination, if v is an element of the list at path. A nil v leaves the list.
+func (w *differ) enter(path string, v *hujson.Value) {
+	if path == "Destinations" {
+		w.destination = strings.Trim(compactJSON(objectMembers(v)["Name"]), `"`)
+	}
 }
 
 func (w *differ) addChange(key string, old, new *hujson.Value, secret bool) {
 	c := Change{Key: key, Old: w.displayValue(key, old, secret), New: w.displayValue(key, new, secret)}
 	c.Hidden = c.Old == c.New && (secret || hasHiddenPath(old))
+	c.Destination = w.destination
 	w.result.Changes = append(w.result.Changes, c)
 }
 
@@ -97,6 +122,9 @@ func (w *differ) displayValue(key string, v *hujson.Value, secret bool) string {
 	}
 	maskValues(&c, w.secretKeys, key)
 	hidePaths(&c, key)
+	if w.isForReaders {
+		hideFromReaders(&c)
+	}
 	return compactJSON(&c)
 }
 
@@ -117,7 +145,8 @@ func (w *differ) compareValues(path, name string, old, new *hujson.Value) {
 		w.addChange(path, old, new, true)
 	case kindOf(old) == '{' && kindOf(new) == '{':
 		w.compareObjects(path, old, new)
-	case kindOf(old) == '[' && kindOf(new) == '[':
+	case kindOf(old) == '[' && kindOf(new) == '[',
+		w.isForReaders && path == "Destinations": // so that the first destination is named too
 		w.compareLists(path, name, arrayElements(old), arrayElements(new))
 	default:
 		w.addChange(path, old, new, false)
@@ -151,6 +180,7 @@ func (w *differ) compareLists(path, name string, oldElements, newElements []*huj
 			paired[i] = true
 		}
 		key := fmt.Sprintf("%s[%d]", path, i)
+		w.enter(path, n)
 		if j < 0 {
 			w.addChange(key, nil, n, false)
 			continue
@@ -162,14 +192,17 @@ func (w *differ) compareLists(path, name string, oldElements, newElements []*huj
 
 	for j, o := range oldElements {
 		if !paired[j] {
+			w.enter(path, o)
 			w.addChange(fmt.Sprintf("%s[%d]", path, j), o, nil, false)
 		}
 	}
+	w.enter(path, nil)
 	if reordered {
 		w.result.Changes = append(w.result.Changes, Change{
-			Key: path,
-			Old: "in another order",
-			New: "in the order of the new text",
+			Key:         path,
+			Destination: w.destination,
+			Old:         "in another order",
+			New:         "in the order of the new text",
 		})
 	}
 }

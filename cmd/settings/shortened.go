@@ -29,17 +29,21 @@ func Shortened(text []byte) []byte {
 	if fault != nil {
 		return text
 	}
-	HideInAddresses(&root)
-	changeExtras(&root, withoutComments)
-	for v := range root.All() {
-		if inlineSecret(v) != "" {
-			v.Value = hujson.String("plain:" + redact.Hidden)
-		}
-	}
+	hideFromReaders(&root)
 	if short := root.Pack(); !bytes.Equal(short, text) {
 		return append([]byte(shortenedHeader+"\n"), bytes.TrimLeft(short, " \t\r\n")...)
 	}
 	return text
+}
+
+func hideFromReaders(masked *hujson.Value) {
+	HideInAddresses(masked)
+	changeExtras(masked, withoutComments)
+	for v := range masked.All() {
+		if inlineSecret(v) != "" {
+			v.Value = hujson.String("plain:" + redact.Hidden)
+		}
+	}
 }
 
 var lastIndent = regexp.MustCompile(`\r?\n[ \t]*$`)

@@ -122,4 +122,27 @@ type Change struct {
 	// Provisional is set if the version is not committed as sent, so each poll that returns it
 	// leads to a new decision. The field is not stored.
 	Provisional bool
+	// Purpose is set if an event was posted or parked. Only the journal stores it.
+	Purpose Purpose
+}
+
+// Purpose says why people are sent an event. The values are stored, and shown in the API.
+type Purpose string
+
+// The purposes.
+const (
+	PurposeNew      Purpose = "new"      // the alert has opened or reopened
+	PurposeWorse    Purpose = "worse"    // it has become more severe
+	PurposeAgain    Purpose = "again"    // its rule has failed again after a pause
+	PurposeSummary  Purpose = "summary"  // a summary stands for several alerts
+	PurposeAlarm    Purpose = "alarm"    // the connector itself has a fault
+	PurposeReminder Purpose = "reminder" // the fault lasts
+	PurposeUpdate   Purpose = "update"   // any other change, such as an acknowledgement
+	PurposeEnd      Purpose = "end"
+)
+
+// IsNews reports whether the event tells people of a fault that they do not know. At a pager, such
+// an event counts as a page. A reminder does not, because it is silent while its incident is open.
+func (p Purpose) IsNews() bool {
+	return p == PurposeNew || p == PurposeWorse || p == PurposeAgain || p == PurposeSummary || p == PurposeAlarm
 }

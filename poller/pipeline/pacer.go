@@ -259,6 +259,7 @@ func (c *pacer) add(e *alert.Event) {
 	// its severity is higher. As a plain update, it might not page anybody.
 	if old.Reminder && e.State == old.State && e.Facts.Severity <= old.Facts.Severity {
 		e.Reminder = true
+		e.FailsAgain = e.FailsAgain || old.FailsAgain
 	}
 	*item = pacerItem{event: e, rank: c.rankOf(e)}
 }

@@ -65,6 +65,7 @@ func (r *reader) collectFacts(row *row, body []byte) alert.Facts {
 func (r *reader) annotateEvent(event *alert.Event, row *row, requested bool) {
 	policy := &r.pipeline.policy
 	event.Reminder = row.decision.Reminder.IsSent()
+	event.FailsAgain = row.decision.Reminder == decide.RemindNow && !row.IsMonitorAlert && !row.ID.IsSummary()
 	event.Repeat = row.next.Last.Repeat
 	event.DueAt = r.dueAt(row)
 	event.IsLogEntry = r.pipeline.cfg.Stream == StreamEvents

@@ -419,8 +419,7 @@ func (s *sender) newPost(ctx context.Context, events []alert.Event) func() respo
 	ctx, done := s.postContext(ctx)
 	return func() response {
 		defer done()
-		delivery := s.pipeline.sink.Publish(ctx, events, options)
-		s.recordUnanswered(events, delivery)
+		delivery := s.publish(ctx, events, options)
 		return response{events: events, delivery: delivery, lastMerge: options.LastMerge}
 	}
 }

@@ -68,6 +68,7 @@ func (s *sender) onReminderAccepted(e *alert.Event, endpoint, receipt string, lo
 		Endpoint: endpoint,
 		Detail:   receipt,
 		Reminder: true,
+		Purpose:  s.pipeline.policy.PurposeOf(e),
 	})
 }
 

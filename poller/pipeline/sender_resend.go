@@ -282,13 +282,13 @@ func (s *sender) markBeforeResend(ctx context.Context, events []alert.Event, sen
 // publishResend posts the event of r. It waits for a rate limit until r.waitUntil.
 func (s *sender) publishResend(ctx context.Context, r *resendRequest, events []alert.Event) alert.Delivery {
 	s.pipeline.live.posted.Add(1)
-	delivery := s.pipeline.sink.Publish(ctx, events, s.options)
+	delivery := s.publish(ctx, events, s.options)
 	for delivery.Err != nil && delivery.Err.RateLimited && time.Now().Add(delivery.Err.RetryAfter).Before(r.waitUntil) &&
 		s.waitForRateLimit(ctx, delivery.Err) {
 		if s.pipeline.hasEndInFlight(&r.event, s.inFlight) {
 			break
 		}
-		delivery = s.pipeline.sink.Publish(ctx, events, s.options)
+		delivery = s.publish(ctx, events, s.options)
 	}
 	return delivery
 }

@@ -207,6 +207,8 @@ func (s *sender) onSelfEventAccepted(now time.Time, event alert.SelfEvent, body 
 	isOmitted := s.pipeline.policy.Ends == decide.EndsNotSent && event.Severity == alarms.SeverityClear
 	if !isRoutine && !isOmitted {
 		s.log.Info("self-alert sent", "kind", event.Kind, "severity", event.Severity)
+		wasOpen, _ := s.pipeline.ledger.Alarm(event.Kind)
+		s.pipeline.record.AddChange(event.Delivered(wasOpen))
 	}
 }
 

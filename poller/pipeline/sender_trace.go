@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"context"
 	"net/http"
 	"time"
 
@@ -22,14 +23,16 @@ func (s *sender) recordDelivered(e *alert.Event, endpoint, receipt string, scomN
 		Endpoint: endpoint,
 		Detail:   receipt,
 		Delay:    delaySince(scomNow, max(e.LastModified, e.DueAt)),
+		Purpose:  s.pipeline.policy.PurposeOf(e),
 	}
 	c.Tries = s.retryQueue.Tries(e.ID)
 	s.pipeline.record.AddChange(c)
 }
 
-// recordUnanswered records the events that may have arrived without a confirmation. Any goroutine may
-// call it.
-func (s *sender) recordUnanswered(events []alert.Event, delivery alert.Delivery) {
+// publish passes the events to the Sink, and records those that may have arrived without a
+// confirmation. Any goroutine may call it.
+func (s *sender) publish(ctx context.Context, events []alert.Event, options alert.PublishOptions) alert.Delivery {
+	delivery := s.pipeline.sink.Publish(ctx, events, options)
 	for _, i := range delivery.Unconfirmed {
 		if e := &events[i]; e.Kind == "" {
 			s.pipeline.record.AddChange(alert.Change{
@@ -37,9 +40,11 @@ func (s *sender) recordUnanswered(events []alert.Event, delivery alert.Delivery)
 				Facts:   e.Facts,
 				Outcome: alert.OutcomeUnanswered,
 				At:      alert.MillisOf(time.Now()),
+				Purpose: s.pipeline.policy.PurposeOf(e),
 			})
 		}
 	}
+	return delivery
 }
 
 // recordUnneeded records an event that turned out to be unnecessary, such as a precautionary close
@@ -70,6 +75,7 @@ func (s *sender) recordRejected(e *alert.Event, rejection alert.Rejection, outco
 		Status:   rejection.Status,
 		Detail:   rejection.ResponseText,
 		Tries:    tries,
+		Purpose:  s.pipeline.policy.PurposeOf(e),
 	})
 }
 

@@ -71,6 +71,9 @@ func (w *Writer) deferParking(result RequestResult) {
 
 // commitResults commits results to the outbox. The caller handles ErrParkedFull.
 func (w *Writer) commitResults(ctx context.Context, results []RequestResult) error {
+	for i := range results {
+		results[i].Alert = w.progressOf(results[i].ID).lastRead
+	}
 	err := w.retryCommit(ctx, "the outcome of close requests", func() error {
 		return retry.CommitAccepted(ctx, func(ctx context.Context) error { return w.outbox.Complete(ctx, results) })
 	})

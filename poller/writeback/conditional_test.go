@@ -84,13 +84,13 @@ func (r *rig) wantAfter(story, reason string) {
 	request := r.out.ask(r.tell(story))
 	r.pass(2 * time.Minute)
 	r.end()
-	want := RequestResult{ID: request, Outcome: RequestSkipped, Reason: reason}
+	want := RequestResult{Outcome: RequestSkipped, Reason: reason}
 	if reason == "" {
 		want.Outcome = RequestDone
 	} else {
 		r.wantStates(1)
 	}
-	if got := r.out.outcome(request); got != want {
+	if got := r.out.outcome(request); got.Outcome != want.Outcome || got.Reason != want.Reason {
 		r.t.Errorf("got %s %q, want %s %q", name(got.Outcome), got.Reason, name(want.Outcome), want.Reason)
 	}
 }

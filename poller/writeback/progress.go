@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
 )
 
@@ -21,6 +22,7 @@ type requestProgress struct {
 	unknownRejections   int       // rejections of an unknown kind
 	transientRejections int       // consecutive transient rejections
 	reset               monitorReset
+	lastRead            *alert.Alert
 	// errorsSince is when SCOM began to answer every call for this request with an error that does
 	// not indicate an outage (alert.Fault.Rejected).
 	errorsSince time.Time

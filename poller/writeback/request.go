@@ -55,6 +55,7 @@ type RequestResult struct {
 	// or skipped request. With RequestAlreadyDone, it is set only if SCOM does not know the alert.
 	// With RequestDone, it is a warning that the write has undone someone's change of state.
 	Reason string
+	Alert  *alert.Alert // as it was last read for the request, for its title; nil if SCOM has not returned it
 }
 
 // Outcome says how a request was completed. The replicated state stores it as a

@@ -55,7 +55,9 @@ func (w *Writer) readGroup(ctx context.Context, group []Request) (snapshot, erro
 	w.saveFailureDates(snap)
 	for _, q := range group {
 		if snap.contains(q.Alert) {
-			w.progressOf(q.ID).absentSince = time.Time{}
+			progress := w.progressOf(q.ID)
+			progress.absentSince = time.Time{}
+			progress.lastRead = snap.alerts[q.Alert]
 		}
 	}
 	return snap, nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"sync"
 
 	"scomconnector/poller/alert"
 )
@@ -87,10 +88,12 @@ func (n *Normaliser) HasEnded(event []byte) bool {
 
 // listedNamePattern matches a key in the Mapping of ListedShape: up to eight names, separated by
 // dots.
-var listedNamePattern = regexp.MustCompile(`^[A-Za-z0-9_@$-]{1,64}(\.[A-Za-z0-9_@$-]{1,64}){0,7}$`)
+var listedNamePattern = sync.OnceValue(func() *regexp.Regexp { // compiling it would delay every command
+	return regexp.MustCompile(`^[A-Za-z0-9_@$-]{1,64}(\.[A-Za-z0-9_@$-]{1,64}){0,7}$`)
+})
 
 func checkListedField(name string) (bool, error) {
-	if !listedNamePattern.MatchString(name) {
+	if !listedNamePattern().MatchString(name) {
 		return false, fmt.Errorf(
 			"%q is not a valid field name (accepted: letters, digits, _ and -, and dots between the names of objects)", name)
 	}

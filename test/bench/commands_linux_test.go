@@ -47,6 +47,7 @@ func BenchmarkCommandsAndPages(b *testing.B) {
 				site.measureCommands()
 				site.measureChanges()
 				b.ReportMetric(peakMB(b, site.node), "peak-MB")
+				b.ReportMetric(site.recordMB(), "record-MB")
 				b.ReportMetric(0, "ns/op")
 				site.Close()
 			}

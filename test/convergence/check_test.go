@@ -287,6 +287,7 @@ func (s *site) settle() {
 	for range 10 {
 		s.checkTrace(pick(s, s.nodes...), pick(s, s.alerts...))
 	}
+	s.checkToldJournal()
 }
 
 // reconcileOften brings on what is left to the reconcile. Until now, the status OK has had to hold without one.

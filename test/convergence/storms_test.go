@@ -80,6 +80,7 @@ func runStorms(t *testing.T, seed uint64) {
 		s.liveMorning()
 		s.liveMorning()
 		s.settleStorms()
+		s.checkToldJournal()
 	})
 }
 

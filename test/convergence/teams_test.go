@@ -48,6 +48,7 @@ func runTeams(t *testing.T, seed uint64) {
 		s.liveWithTeams()
 		s.settleTeams()
 		s.splitTeams()
+		s.checkToldJournal()
 	})
 }
 

@@ -129,6 +129,11 @@ func TestTheDemosPageInABrowser_Slow(t *testing.T) {
 	page := s.demoPage()
 	node := s.await("address", time.Second, firstURL)[1]
 	awaitTexts(b, node+"/alerts", "Database is offline", "Told pagerduty")
+	awaitTexts(b, node+"/journal?from=7d", "Patch night", "Page: summary")
+	b.CheckAccessibility()
+	awaitTexts(b, node+"/history", "Most pages for pagerduty", "branch01")
+	b.CheckAccessibility()
+	renewPicture(b, "report.png", 752)
 	awaitTexts(b, page, "Closed by an operator", "Resolved", "Closed: Backup job failed")
 	renewPicture(b, "receiving.png", 490)
 

@@ -29,7 +29,7 @@ var screenshots = flag.String("screenshots", "",
 
 const maintenanceLink = "/maintenance?node=primary&action=enter"
 
-var allPages = []string{"/", "/alerts", "/mutes", "/history", "/destinations", "/system", "/settings", "/help", maintenanceLink}
+var allPages = []string{"/", "/alerts", "/mutes", "/history", "/journal", "/destinations", "/system", "/settings", "/help", maintenanceLink}
 
 // scene is the pages of a node at one moment, by address.
 type scene struct {

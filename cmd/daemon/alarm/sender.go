@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/cluster/datadir"
+	"scomconnector/cmd/daemon/trace/journal"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/lockout"
@@ -38,6 +39,7 @@ type SenderConfig struct {
 	Dial    func(ctx context.Context, network, addr string) (net.Conn, error)
 	Lockout *lockout.Guard
 	Metrics *publisher.Metrics
+	Journal *journal.Journal // may be nil
 	Log     hclog.Logger
 }
 
@@ -275,6 +277,9 @@ func (s *sender) recordResult(p post, began time.Time, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p.progress.inFlight--
+	if err == nil {
+		s.Journal.AddChange(p.to.Name, p.to.LifeCycle().Audience, new(p.alarm.Delivered(!p.progress.raisedAt.IsZero())))
+	}
 	switch {
 	case err != nil:
 		p.progress.retryAt = began.Add(retryDelay)

@@ -74,8 +74,12 @@ func gradeOutages(cfg *settings.Cluster, findings []finding) {
 
 	for i := range findings {
 		f := &findings[i]
-		switch index := slices.IndexFunc(all, f.stopsOnly); {
-		case index < 0:
+		index := slices.IndexFunc(all, f.stopsOnly)
+		if index < 0 {
+			continue
+		}
+		f.stops = all[index].Name
+		switch {
 		case len(workingAt(time.Time{})) == 0:
 			f.level = v1.Stopped
 			f.onlyDestination = ""

@@ -86,6 +86,7 @@ type finding struct {
 	logFields       []any         // keys and values for the log, such as a server's response
 
 	destination string // named by the headline, in place of a server or a pipeline
+	stops       string // the name of the only destination that gets nothing, whatever the level is
 
 	// withWording sets these texts from the cause's wording.Row.
 	headline, text, remedy, logText, endedLogText string

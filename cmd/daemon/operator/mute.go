@@ -14,6 +14,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/mute"
+	"scomconnector/cmd/daemon/trace/journal"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/lists"
 )
@@ -29,20 +30,24 @@ const (
 // the request, so that a repeat adds no second mute.
 func (a *Actions) Mute(ctx context.Context, o v1.MuteOrder, by string) (v1.Mute, error) {
 	id := cmp.Or(api.RequestID(ctx), newID())
-	by = human.Clip(v1.OneLine(a.author(ctx, by)), maxMuteAuthorBytes)
+	by = a.muteAuthor(ctx, by)
 	return a.changeMute(ctx, stillSends, func(now time.Time) (v1.Mute, error) {
 		return a.addMute(ctx, id[:min(len(id), muteIDLength)], o, by, now)
 	})
 }
 
 // EndMute implements api.Actions.
-func (a *Actions) EndMute(ctx context.Context, id, _ string) (v1.Mute, error) {
-	return a.changeMute(ctx, "keeps the mute", func(now time.Time) (v1.Mute, error) { return a.endMute(ctx, id, now) })
+func (a *Actions) EndMute(ctx context.Context, id, by string) (v1.Mute, error) {
+	return a.changeMute(ctx, "keeps the mute", func(now time.Time) (v1.Mute, error) { return a.endMute(ctx, id, by, now) })
 }
 
 // ExtendMute implements api.Actions.
-func (a *Actions) ExtendMute(ctx context.Context, id string, until time.Time) (v1.Mute, error) {
-	return a.changeMute(ctx, stillSends, func(now time.Time) (v1.Mute, error) { return a.extendMute(ctx, id, until, now) })
+func (a *Actions) ExtendMute(ctx context.Context, id string, until time.Time, by string) (v1.Mute, error) {
+	return a.changeMute(ctx, stillSends, func(now time.Time) (v1.Mute, error) { return a.extendMute(ctx, id, by, until, now) })
+}
+
+func (a *Actions) muteAuthor(ctx context.Context, by string) string {
+	return human.Clip(v1.OneLine(a.author(ctx, by)), maxMuteAuthorBytes)
 }
 
 const stillSends = "sends what is muted here"
@@ -115,7 +120,7 @@ func (a *Actions) addMute(ctx context.Context, id string, o v1.MuteOrder, by str
 		return v1.Mute{}, err
 	}
 
-	if err := a.storeMute(ctx, m, now); err != nil {
+	if err := a.storeMute(ctx, m, v1.WhySet, by, now); err != nil {
 		return v1.Mute{}, err
 	}
 	return a.listedMute(m, now), nil
@@ -138,7 +143,7 @@ func (a *Actions) plannedMute(o v1.MuteOrder, now time.Time) (state.Mute, error)
 	return m, nil
 }
 
-func (a *Actions) endMute(ctx context.Context, id string, now time.Time) (v1.Mute, error) {
+func (a *Actions) endMute(ctx context.Context, id, by string, now time.Time) (v1.Mute, error) {
 	m, found := a.State.Mute(id)
 	if !found {
 		return v1.Mute{}, a.unknownMuteError(id, now)
@@ -151,11 +156,11 @@ func (a *Actions) endMute(ctx context.Context, id string, now time.Time) (v1.Mut
 	m.Until = now
 	shown.Until = now
 	shown.Active = false
-	return shown, a.storeMute(ctx, m, now)
+	return shown, a.storeMute(ctx, m, v1.WhyEnded, a.muteAuthor(ctx, by), now)
 }
 
 // extendMute keeps the mute's ID, so that a script that has set the mute can still end it.
-func (a *Actions) extendMute(ctx context.Context, id string, until, now time.Time) (v1.Mute, error) {
+func (a *Actions) extendMute(ctx context.Context, id, by string, until, now time.Time) (v1.Mute, error) {
 	m, found := a.State.Mute(id)
 	if !found {
 		return v1.Mute{}, a.unknownMuteError(id, now)
@@ -170,7 +175,7 @@ func (a *Actions) extendMute(ctx context.Context, id string, until, now time.Tim
 
 	m.Until = until
 	m.Revision++
-	if err := a.storeMute(ctx, m, now); err != nil {
+	if err := a.storeMute(ctx, m, v1.WhyExtended, a.muteAuthor(ctx, by), now); err != nil {
 		return v1.Mute{}, err
 	}
 	return a.listedMute(m, now), nil
@@ -188,9 +193,14 @@ func (a *Actions) unknownMuteError(id string, now time.Time) error {
 	return fmt.Errorf("%w: %q", api.ErrMuteNotFound, human.Clip(id, 40))
 }
 
-func (a *Actions) storeMute(ctx context.Context, m state.Mute, now time.Time) error {
+// storeMute commits a change of a mute, and enters it in the journal.
+func (a *Actions) storeMute(ctx context.Context, m state.Mute, why, by string, now time.Time) error {
 	others := lists.Filter(a.State.Mutes(), func(other state.Mute) bool { return other.ID != m.ID })
-	return proposalError(a.Propose(ctx, state.SetMute{Mute: m, ForgetBefore: forgetBefore(append(others, m), now)}))
+	err := proposalError(a.Propose(ctx, state.SetMute{Mute: m, ForgetBefore: forgetBefore(append(others, m), now)}))
+	if err == nil {
+		a.Journal.Add(journal.MuteEntry(apiMute(m, now), why, by, now))
+	}
+	return err
 }
 
 // forgetBefore returns the end of the oldest mute that is kept. Ended mutes go after mute.Retention,

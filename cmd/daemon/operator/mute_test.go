@@ -201,7 +201,7 @@ func TestAMuteIsExtendedOnceAndOnlyWhileItLasts(t *testing.T) {
 		m := p.mustMute(muteOfHost("web01", time.Hour))
 		refused := func(until time.Time, want string) {
 			t.Helper()
-			_, err := p.actions.ExtendMute(t.Context(), m.ID, until)
+			_, err := p.actions.ExtendMute(t.Context(), m.ID, until, "alice")
 			if !errors.Is(err, api.ErrNotExtended) || !strings.Contains(err.Error(), want) {
 				t.Errorf("got %v, want %q", err, want)
 			}
@@ -211,7 +211,7 @@ func TestAMuteIsExtendedOnceAndOnlyWhileItLasts(t *testing.T) {
 
 		until := m.Until.Add(time.Hour)
 		for range 2 {
-			if got, err := p.actions.ExtendMute(t.Context(), m.ID, until); err != nil || !got.Until.Equal(until) {
+			if got, err := p.actions.ExtendMute(t.Context(), m.ID, until, "alice"); err != nil || !got.Until.Equal(until) {
 				t.Fatalf("got %+v and the error %v, want the end %s", got, err, until)
 			}
 		}

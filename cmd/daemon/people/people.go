@@ -37,6 +37,8 @@ type Store struct {
 	DataDir string // empty if no copy is kept
 	// Commit proposes an op for an operator's request, and returns an error of package api.
 	Commit func(ctx context.Context, op state.Op) error
+	// Journal enters that a person was added or removed.
+	Journal func(ctx context.Context, name, why, by string)
 
 	mu    sync.Mutex // guards saved, and is held while the copy is written
 	saved []byte
@@ -78,11 +80,15 @@ func (s *Store) Add(ctx context.Context, p v1.Person, hash string) error {
 		return err
 	}
 	defer s.SaveCopy() //nolint:errcheck // the node's next call repeats and reports it
-	return s.Commit(ctx, state.SetRecord{Table: table, Key: hash, JSON: string(text)})
+	if err := s.Commit(ctx, state.SetRecord{Table: table, Key: hash, JSON: string(text)}); err != nil {
+		return err
+	}
+	s.Journal(ctx, p.Name, v1.WhyAdded, p.AddedBy)
+	return nil
 }
 
 // Remove implements api.People. Two people have the same name if both sides of a split pair have added it.
-func (s *Store) Remove(ctx context.Context, name string) (warning string, _ error) {
+func (s *Store) Remove(ctx context.Context, name, by string) (warning string, _ error) {
 	defer s.SaveCopy() //nolint:errcheck // as in Add
 	for hash, p := range s.byHash() {
 		if !strings.EqualFold(p.Name, name) {
@@ -91,6 +97,7 @@ func (s *Store) Remove(ctx context.Context, name string) (warning string, _ erro
 		if err := s.Commit(ctx, state.SetRecord{Table: table, Key: hash}); err != nil {
 			return "", err
 		}
+		s.Journal(ctx, p.Name, v1.WhyRemoved, by)
 	}
 
 	view := s.Cluster.View()

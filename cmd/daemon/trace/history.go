@@ -26,12 +26,14 @@ const (
 // displayed as "No leader".
 const storedNoLeaderCause = "No node led"
 
-// Observe adds one second's status to the history. leaderlessSeconds is how long there has been no
+// Observe adds one second's status to the history and the journal. leaderlessSeconds is how long there has been no
 // leader.
 func (r *Recorder) Observe(status *v1.Status, assessment health.Assessment, leaderlessSeconds int) {
 	if len(status.Changes) == 0 {
 		return // the cluster is not formed yet
 	}
+
+	r.passToJournal(assessment, leaderlessSeconds)
 
 	sample := history.Sample{
 		Level:           history.OK,

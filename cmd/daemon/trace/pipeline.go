@@ -11,6 +11,7 @@ import (
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/pipeline"
 	"scomconnector/publisher/normalise"
@@ -20,6 +21,8 @@ import (
 type PipelineRecorder struct {
 	recorder        *Recorder
 	pipeline        string
+	destination     string
+	audience        decide.Audience
 	settingsVersion atomic.Uint64
 	// filterVersion is the version of the settings that the pipeline started with. Later versions have
 	// the same Filter, because another Filter starts another pipeline.
@@ -41,6 +44,8 @@ func (r *Recorder) ForPipeline(d settings.Destination, version uint64) *Pipeline
 	p := &PipelineRecorder{
 		recorder:         r,
 		pipeline:         d.Pipeline(),
+		destination:      d.Name,
+		audience:         d.LifeCycle().Audience,
 		carriesEvents:    d.Stream == settings.StreamEvents,
 		createdAt:        time.Now(),
 		filterVersion:    version,
@@ -126,6 +131,10 @@ func factsOf(a *alert.Alert) alert.Facts {
 
 // AddChange implements pipeline.Record.
 func (p *PipelineRecorder) AddChange(c alert.Change) {
+	if isAlarm(&c) {
+		p.recorder.Journal.AddChange(p.destination, p.audience, &c)
+		return
+	}
 	if !p.carriesEvents {
 		p.count(&c)
 	}
@@ -133,20 +142,23 @@ func (p *PipelineRecorder) AddChange(c alert.Change) {
 	e := record.Entry{Change: c, Pipeline: p.pipeline, SettingsVersion: p.settingsVersion.Load()}
 	if p.recorder.cache.MarkIfNew(&e) {
 		p.recorder.record.Append(e)
+		p.recorder.Journal.AddChange(p.destination, p.audience, &c)
 	}
 }
+
+func isAlarm(c *alert.Change) bool { return c.Outcome == alert.OutcomeDelivered && c.ID.IsZero() }
 
 // HasReconciled reports whether the pipeline has read all open alerts in a reconcile.
 func (p *PipelineRecorder) HasReconciled() bool { return p.reconciled.Load() }
 
 // count adds the change to the history if it is a delivery, and then sets its InFirstRead. A
-// reminder does not count, nor does a close that got HTTP 404. count also sets reconciled when the
+// reminder or an alarm does not count, nor does a close that got HTTP 404. count also sets reconciled when the
 // change marks the end of a reconcile.
 func (p *PipelineRecorder) count(c *alert.Change) {
 	if c.Outcome == alert.OutcomeReconciled {
 		p.reconciled.Store(true)
 	}
-	if c.Outcome != alert.OutcomeDelivered || c.Status == http.StatusNotFound || c.Reminder {
+	if c.Outcome != alert.OutcomeDelivered || c.Status == http.StatusNotFound || c.Reminder || isAlarm(c) {
 		return
 	}
 

@@ -3,7 +3,10 @@ package trace
 import (
 	"context"
 	"fmt"
+	"maps"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -13,6 +16,7 @@ import (
 	"scomconnector/cluster/rpc"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/trace/history"
+	"scomconnector/cmd/daemon/trace/journal"
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
@@ -32,6 +36,8 @@ type Config struct {
 // is safe for concurrent use, and the methods that write never wait for the disk.
 type Recorder struct {
 	Config
+	Journal *journal.Journal // nil if the node keeps no record
+
 	state        *state.State
 	cache        *record.Cache             // prevents duplicate entries, and holds titles
 	record       *record.Record            // nil if the node keeps no record
@@ -40,11 +46,13 @@ type Recorder struct {
 	copies       copyProgress
 	ownFilters   ownFilters
 	historyCache historyCache
+	observations chan observation // from Observe to journalCluster
+	leaderless   period           // the last time without a leader; only Observe uses it
 }
 
 // New opens the record and the history, and serves them to the other nodes.
 func New(cfg Config) *Recorder {
-	r := &Recorder{Config: cfg, state: cfg.Cluster.View().State, cache: record.NewCache()}
+	r := &Recorder{Config: cfg, state: cfg.Cluster.View().State, cache: record.NewCache(), observations: make(chan observation, 1)}
 	node := cfg.Node
 
 	historyDir := ""
@@ -52,7 +60,7 @@ func New(cfg Config) *Recorder {
 		historyDir = filepath.Join(cfg.Dir, "minutes")
 	}
 	if cfg.Dir != "" && node.RecordDays > 0 && node.Role != cluster.Witness {
-		r.record = record.Open(record.Config{
+		stored := record.Config{
 			Dir:       cfg.Dir,
 			Node:      node.NodeID,
 			Retention: time.Duration(node.RecordDays) * 24 * time.Hour,
@@ -60,8 +68,11 @@ func New(cfg Config) *Recorder {
 			Cache:     r.cache,
 			Log:       cfg.Log.Named("record"),
 			DiskFull:  r.diskSpaceWarning,
-		})
-		r.records = map[string]*record.Record{"trace": r.record}
+		}
+		r.record = record.Open(stored)
+		r.Journal = journal.Open(stored)
+		r.records = r.Journal.Shelves()
+		r.records["trace"] = r.record // it is copied last, because of its name
 	}
 	r.history = history.Open(historyDir, node.NodeID, cfg.Log.Named("history"))
 
@@ -73,8 +84,11 @@ func New(cfg Config) *Recorder {
 // Run writes to disk and copies from the other nodes until ctx is done.
 func (r *Recorder) Run(ctx context.Context) {
 	var wg sync.WaitGroup
-	for _, run := range []func(context.Context){r.record.Run, r.copyRecords, r.history.Run, r.copyHistories} {
+	for _, run := range []func(context.Context){r.copyRecords, r.history.Run, r.copyHistories, r.journalCluster} {
 		wg.Go(func() { run(ctx) })
+	}
+	for _, rec := range r.records {
+		wg.Go(func() { rec.Run(ctx) })
 	}
 	wg.Wait()
 }
@@ -87,7 +101,12 @@ func (r *Recorder) diskSpaceWarning() string {
 
 // Warnings returns a warning while the record cannot be written. Delivery is not affected.
 func (r *Recorder) Warnings() []string {
-	fault := r.record.Fault()
+	var fault record.Fault
+	for _, name := range slices.Sorted(maps.Keys(r.records)) {
+		if other := r.records[name].Fault(); other.Err != nil {
+			fault = other
+		}
+	}
 	if fault.Err == nil {
 		return nil
 	}
@@ -115,6 +134,13 @@ func (r *Recorder) RecordNoLeader(from, to time.Time, why string) {
 // are still in the outbox. The caller commits the results, and then calls write to record them.
 func (r *Recorder) PrepareSettlements(results []writeback.RequestResult) (write func()) {
 	var entries []record.Entry
+	var journalled []journal.Entry
+	titles := map[alert.ID]alert.Facts{} // an alert is read only for the first of several equal requests
+	for _, result := range results {
+		if result.Alert != nil {
+			titles[result.Alert.ID] = factsOf(result.Alert)
+		}
+	}
 	for _, result := range results {
 		request, known := r.state.PendingRequest(result.ID)
 		// SyncBack repeats a close that was skipped for an unhealthy monitor.
@@ -134,12 +160,29 @@ func (r *Recorder) PrepareSettlements(results []writeback.RequestResult) (write 
 			e.Outcome = alert.OutcomeCloseRejected
 		}
 		entries = append(entries, e)
+		if !request.KeepState {
+			journalled = append(journalled, journal.RequestEntry(request, result, titles[request.Alert], r.destinationsWith(request.Alert)))
+		}
 	}
 	return func() {
 		for _, e := range entries {
 			r.record.Append(e)
 		}
+		for _, e := range journalled {
+			r.Journal.Add(e)
+		}
 	}
+}
+
+// destinationsWith returns the destinations that have an alert, or hold it back.
+func (r *Recorder) destinationsWith(id alert.ID) (names []string) {
+	for _, p := range r.state.Pipelines() {
+		if entry := r.state.Entry(p.Name, id); entry.Last.Exists() || entry.Baseline.HeldBy != 0 {
+			_, name, _ := strings.Cut(p.Name, "/")
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // requestEntry describes a close request that has no result yet.

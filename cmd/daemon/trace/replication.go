@@ -192,17 +192,21 @@ func (r *Recorder) serveHistory(_ context.Context, req historyRequest) (history.
 // copyHistories copies the other nodes' histories until ctx is done.
 func (r *Recorder) copyHistories(ctx context.Context) {
 	for range retry.Every(ctx, historyCopyInterval) {
-		for _, m := range r.Cluster.View().Members {
-			for more := m.NodeID != r.Node.NodeID && m.InContact(); more && ctx.Err() == nil; {
-				chunk, err := historyCall.Request(ctx, r.Peers, m.NodeID, historyRequest{uint64(r.history.NewestMinute(m.NodeID))})
-				if err == nil {
-					err = r.history.Import(m.NodeID, chunk, time.Now())
-				}
-				more = chunk.More
-				if err != nil { // unreachable
-					r.Log.Debug("no copy of a history", "member", m.NodeID, "error", err)
-					break
-				}
+		r.copyHistoriesNow(ctx)
+	}
+}
+
+func (r *Recorder) copyHistoriesNow(ctx context.Context) {
+	for _, m := range r.Cluster.View().Members {
+		for more := m.NodeID != r.Node.NodeID && m.InContact(); more && ctx.Err() == nil; {
+			chunk, err := historyCall.Request(ctx, r.Peers, m.NodeID, historyRequest{uint64(r.history.NewestMinute(m.NodeID))})
+			if err == nil {
+				err = r.history.Import(m.NodeID, chunk, time.Now())
+			}
+			more = chunk.More
+			if err != nil { // unreachable
+				r.Log.Debug("no copy of a history", "member", m.NodeID, "error", err)
+				break
 			}
 		}
 	}

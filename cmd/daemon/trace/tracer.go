@@ -55,6 +55,7 @@ type Tracer struct {
 	delivery     Delivery
 	status       func() v1.Status
 	searches     chan struct{} // semaphore of size maxSearches
+	journalReads chan struct{} // semaphore of the same size
 	alertLookups lookupCache
 	// ruleLookups has its own rate limit, so that it cannot crowd out the lookup of an alert that
 	// the record lacks.
@@ -68,7 +69,7 @@ func NewTracer(
 ) *Tracer {
 	t := &Tracer{
 		Recorder: r, settings: inUse, mutes: mutes, delivery: delivery, status: status,
-		searches: make(chan struct{}, maxSearches),
+		searches: make(chan struct{}, maxSearches), journalReads: make(chan struct{}, maxSearches),
 	}
 	unrecordedCall.Serve(r.Peers, func(_ context.Context, req unrecordedRequest) (unrecordedState, error) {
 		return t.localUnrecorded(req.Words), nil
@@ -81,11 +82,8 @@ func NewTracer(
 
 // Trace implements api.Records.
 func (t *Tracer) Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
-	if t.Node.Role == cluster.Witness {
-		return v1.Trace{}, fmt.Errorf("%w because it is a witness. Use %s", api.ErrNoRecord, human.List(t.Node.LeaderCandidates(), "or"))
-	}
-	if t.record == nil {
-		return v1.Trace{}, errRecordOff
+	if err := t.checkKeepsRecord(); err != nil {
+		return v1.Trace{}, err
 	}
 	query, err := explain.ParseQuery(q, time.Now(), time.Local)
 	if err != nil {
@@ -104,6 +102,16 @@ func (t *Tracer) Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
 	searchCtx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
 	return explain.Explain(query, inputs, func(q record.Query) record.SearchResult { return t.record.Search(searchCtx, q) }), nil
+}
+
+func (t *Tracer) checkKeepsRecord() error {
+	switch {
+	case t.Node.Role == cluster.Witness:
+		return fmt.Errorf("%w because it is a witness. Use %s", api.ErrNoRecord, human.List(t.Node.LeaderCandidates(), "or"))
+	case t.record == nil:
+		return errRecordOff
+	}
+	return nil
 }
 
 // Title returns an alert's name, host and object, and serves as a health.Titles. It prefers the

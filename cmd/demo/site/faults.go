@@ -140,3 +140,17 @@ func newMonitor(name, target, advice string) scomtest.Rule {
 	r.Monitor = true
 	return r
 }
+
+// Titles returns the name, host, object and severity of each everyday fault.
+func Titles() []alert.Facts {
+	return lists.Map(allFaults, func(f Fault) alert.Facts {
+		facts := alert.Facts{Name: f.alert.Name, Host: f.server, Object: f.alert.ObjectName, Severity: alert.Error}
+		if f.alert.Severity == scomtest.Warning {
+			facts.Severity = alert.Warning
+		}
+		if facts.Object == facts.Host {
+			facts.Object = ""
+		}
+		return facts
+	})
+}

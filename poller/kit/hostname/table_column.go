@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode"
 
 	"scomconnector/poller/kit/lists"
@@ -18,7 +19,9 @@ import (
 var ErrSeveralColumns = errors.New("has several columns that could be the hosts")
 
 // usualName matches the names that servers have, but no date, address, GUID or SID.
-var usualName = regexp.MustCompile(`^\pL[\pL\pM\d_*-]{0,30}(\.[\pL\pM\d_*.-]*)?$`)
+var usualName = sync.OnceValue(func() *regexp.Regexp { // compiling it would delay every command
+	return regexp.MustCompile(`^\pL[\pL\pM\d_*-]{0,30}(\.[\pL\pM\d_*.-]*)?$`)
+})
 
 // idOrTime matches the beginning of a GUID, a SID or a date.
 var idOrTime = regexp.MustCompile(`^(\{?[[:xdigit:]]{8}-[[:xdigit:]]{4}-|S-1-|\d+[-/.]\d+[-/.]\d)`)
@@ -30,7 +33,7 @@ func chooseColumn(headings row, body Table, known computers) (heading string, ce
 	for i := range headings.cells {
 		column := body.column(i)
 		listed := countDistinct(column, known.has)
-		names := countDistinct(column, usualName.MatchString)
+		names := countDistinct(column, usualName().MatchString)
 		if cmp.Or(cmp.Compare(listed, mostListed), cmp.Compare(names, mostNames)) > 0 {
 			best, mostListed, mostNames = i, listed, names
 		}
@@ -68,10 +71,10 @@ func isRival(other, chosen []string, isEarlier bool, known computers) bool {
 	if slices.ContainsFunc(other, beginsWithListed) {
 		return true
 	}
-	isNoWord := func(cell string) bool { return usualName.MatchString(cell) && !plainWord.MatchString(cell) }
+	isNoWord := func(cell string) bool { return usualName().MatchString(cell) && !plainWord.MatchString(cell) }
 	if !slices.ContainsFunc(chosen, known.has) { // only the spelling is left to judge by
 		hasOnlyWords := !slices.ContainsFunc(chosen, isNoWord)
-		isSimilar := hasOnlyWords && 2*countDistinct(other, usualName.MatchString) > countDistinct(chosen, usualName.MatchString)
+		isSimilar := hasOnlyWords && 2*countDistinct(other, usualName().MatchString) > countDistinct(chosen, usualName().MatchString)
 		if isSimilar || slices.ContainsFunc(other, isNoWord) {
 			return true
 		}
@@ -103,7 +106,7 @@ func isRival(other, chosen []string, isEarlier bool, known computers) bool {
 func mergeNames(chosen, other []string) bool {
 	shared := 0
 	for i, name := range other {
-		if !usualName.MatchString(name) || isRemark(chosen[i]) {
+		if !usualName().MatchString(name) || isRemark(chosen[i]) {
 			continue
 		}
 		if !isShortFor(name, chosen[i]) && !isShortFor(chosen[i], name) {
@@ -117,7 +120,7 @@ func mergeNames(chosen, other []string) bool {
 
 	for i, name := range other {
 		isBetter := isRemark(chosen[i]) || len(name) > len(chosen[i])
-		if usualName.MatchString(name) && isBetter {
+		if usualName().MatchString(name) && isBetter {
 			chosen[i] = name
 		}
 	}

@@ -150,3 +150,28 @@ func TestLengthsAreReadAsPeopleTypeThem(t *testing.T) {
 		}
 	}
 }
+
+func TestPeriod(t *testing.T) {
+	now := time.Date(2027, 1, 10, 2, 30, 0, 0, time.UTC)
+	for typed, want := range map[[3]string]string{
+		{"02:00", "03:00"}:            "01-10 02:00 to 01-10 03:00",
+		{"22:00", "01:00"}:            "01-09 22:00 to 01-10 01:00",
+		{"2027-01-05 02:00", "03:00"}: "01-05 02:00 to 01-05 03:00",
+		{"2026-12-24", "2026-12-26"}:  "12-24 00:00 to 12-27 00:00",
+		{"2d", "1d"}:                  "01-08 02:30 to 01-09 02:30",
+		{"", "", "Last"}:              "12-01 00:00 to 01-01 00:00",
+		{"", "", "2026-2"}:            "02-01 00:00 to 03-01 00:00",
+		{"1d", "2d"}:                  "ends before",
+		{"1/2/2027"}:                  "slashes",
+		{"1d", "", "this"}:            "either",
+	} {
+		begin, end, err := Period(typed[0], typed[1], typed[2], now)
+		got := begin.Format("01-02 15:04") + " to " + end.Format("01-02 15:04")
+		if err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("%q: got %q, want %q", typed, got, want)
+		}
+	}
+}

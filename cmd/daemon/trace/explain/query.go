@@ -44,7 +44,7 @@ var (
 // ParseQuery parses a typed search, which may contain words, an alert's ID or signature, and a
 // time. nodeZone applies if the query names no time zone.
 func ParseQuery(raw v1.TraceQuery, now time.Time, nodeZone *time.Location) (Query, error) {
-	zone := zoneOf(raw, nodeZone)
+	zone := ZoneOf(raw.Zone, raw.Offset, nodeZone)
 	if utcTimePattern.MatchString(raw.Text) {
 		zone = time.UTC
 	}
@@ -85,18 +85,19 @@ func ParseQuery(raw v1.TraceQuery, now time.Time, nodeZone *time.Location) (Quer
 	return query, nil
 }
 
-// zoneOf returns the reader's time zone. It loads daylight saving rules only for a name such as
-// Europe/Berlin, since an abbreviation is ambiguous.
-func zoneOf(q v1.TraceQuery, nodeZone *time.Location) *time.Location {
-	if q.Zone == "" {
+// ZoneOf returns the reader's time zone, given its name and its offset in minutes. An abbreviation is
+// ambiguous, so it has daylight saving rules only if it is the node's own.
+func ZoneOf(name string, offset int, nodeZone *time.Location) *time.Location {
+	nodeName, nodeOffset := time.Now().In(nodeZone).Zone()
+	if name == "" || name == nodeName && offset*60 == nodeOffset {
 		return nodeZone
 	}
-	if strings.Contains(q.Zone, "/") {
-		if zone, err := time.LoadLocation(q.Zone); err == nil {
+	if strings.Contains(name, "/") {
+		if zone, err := time.LoadLocation(name); err == nil {
 			return zone
 		}
 	}
-	return time.FixedZone(human.Clip(v1.OneLine(q.Zone), 20), q.Offset*60)
+	return time.FixedZone(human.Clip(v1.OneLine(name), 20), offset*60)
 }
 
 // splitWords splits a search into words, and drops quotation marks. AM or PM stays with the time

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"slices"
 
 	"scomconnector/poller/alert"
 )
@@ -22,6 +23,7 @@ type blockDecoder struct {
 	interned     []string  // those of texts that the decoded entries use
 	selected     []int     // positions of the entries to decode
 	selectedRows []textRow // the text indexes of those entries
+	spare        []Entry   // if set, the next decoded entries overwrite it
 }
 
 // startInflating points d.inflater at a compressed section.
@@ -108,7 +110,11 @@ func (d *blockDecoder) decodeEntries(h *blockHeader, b []byte, want func(i int, 
 		return nil, nil
 	}
 
-	entries := make([]Entry, len(d.selected))
+	entries := slices.Grow(d.spare[:0], len(d.selected))[:len(d.selected)]
+	if d.spare != nil {
+		clear(entries)
+		d.spare = nil
+	}
 	d.fillIDsAndTexts(entries, h, b)
 	if err := d.fillNumbers(entries, h, columns); err != nil {
 		return nil, err
@@ -171,7 +177,12 @@ func (d *blockDecoder) fillIDsAndTexts(entries []Entry, h *blockHeader, b []byte
 
 // fillNumbers decodes the delta-encoded columns into the selected entries.
 func (d *blockDecoder) fillNumbers(entries []Entry, h *blockHeader, columns []byte) error {
-	for _, column := range numberColumns {
+	for position, column := range numberColumns {
+		isZero := len(columns) >= h.count && bytes.Count(columns[:h.count], []byte{0}) == h.count
+		if isZero && position != ageColumn { // many columns are unused, and a new entry has their values already
+			columns = columns[h.count:]
+			continue
+		}
 		value := int64(0)
 		next := 0
 		for k, i := range d.selected {

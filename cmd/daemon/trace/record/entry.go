@@ -78,9 +78,10 @@ func milliseconds(d time.Duration) int64 { return int64(d / time.Millisecond) }
 // release ignores unknown bits there, but could not read another column.
 const repeatCauseShift = 16
 
-// The positions in numberColumns that are read alone.
+// The positions in numberColumns that need special treatment.
 const (
 	atColumn      = 0
+	ageColumn     = 1 // At minus LastModified
 	outcomeColumn = 6
 )
 

@@ -42,8 +42,7 @@ type Config struct {
 }
 
 // Record holds this node's entries, and copies of the other nodes' entries. It is safe for
-// concurrent use. Run, Append, Search and a few other methods accept a nil *Record, which
-// keeps and finds nothing.
+// concurrent use. Append and Titles accept a nil *Record, which keeps and finds nothing.
 type Record struct {
 	cfg   Config
 	local *nodeLog
@@ -107,9 +106,6 @@ func Open(cfg Config) *Record {
 // Run writes queued entries to disk and prunes old ones until ctx is done. It then writes the rest
 // of the queue.
 func (r *Record) Run(ctx context.Context) {
-	if r == nil {
-		return
-	}
 	r.fillCache(ctx)
 
 	tick := time.NewTicker(saveInterval)
@@ -223,7 +219,7 @@ func (r *Record) save() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.fault.Err != nil {
-		r.cfg.Log.Info("the record of alerts can be written again", "missing", r.queueOverflow+r.local.lost)
+		r.cfg.Log.Info("the record of alerts can be written again", "dir", r.cfg.Dir, "missing", r.queueOverflow+r.local.lost)
 		r.fault = Fault{}
 	}
 }
@@ -244,9 +240,6 @@ func (r *Record) setFault(err error) {
 
 // Fault returns why the record cannot be written. Its Err is nil while writing works.
 func (r *Record) Fault() Fault {
-	if r == nil {
-		return Fault{}
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.fault

@@ -42,7 +42,7 @@ type Part struct {
 // Holdings returns what the record has.
 func (r *Record) Holdings() Holdings {
 	held := Holdings{Runs: map[string][]Run{}, Since: alert.MillisOf(time.Now().Add(-r.cfg.Retention))}
-	if r.mayBeFull() {
+	if r.MayBeFull() {
 		held.Since = math.MaxInt64
 	}
 	for _, l := range r.allLogs() {

@@ -65,7 +65,7 @@ func TestANodeGetsBackWhatItHasLost(t *testing.T) {
 			dir, later := t.TempDir(), t.TempDir()
 			own, other, rnd := openAs("scomc1", dir), openAs("scomc2", t.TempDir()), rand.New(rand.NewPCG(1, 1))
 			write := func() {
-				time.Sleep(20 * time.Hour)
+				synctest.Sleep(20 * time.Hour)
 				own.appendAndSave(some(rnd, 5, time.Now()))
 				other.fetch(t, own)
 			}
@@ -75,7 +75,7 @@ func TestANodeGetsBackWhatItHasLost(t *testing.T) {
 			}
 			write()
 			write()
-			time.Sleep(time.Minute)
+			synctest.Sleep(time.Minute)
 			own = openAs("scomc1", later)
 			write()
 			own.fetch(t, other)
@@ -103,7 +103,7 @@ func TestDeletedEntriesAreNotFetchedAgain(t *testing.T) {
 		own, other, rnd := openAs("scomc1", t.TempDir()), openAs("scomc2", t.TempDir()), rand.New(rand.NewPCG(1, 1))
 		other.cfg.Retention = 2 * oneDay
 		for range 6 {
-			time.Sleep(oneDay)
+			synctest.Sleep(oneDay)
 			own.appendAndSave(some(rnd, 5, time.Now()))
 			other.fetch(t, own)
 		}
@@ -149,12 +149,12 @@ func TestOnlyACrashOrALossLeavesAGap(t *testing.T) {
 			}
 		}
 		Open(config(dir)).appendAndSave([]Entry{marker(alert.OutcomeRecordStopped, "")})
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		r := Open(config(dir))
 		expect(r, "")
 		r.queueOverflow++
 		expect(r, gapAfterLoss)
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		expect(Open(config(dir)), gapAfterCrash)
 	})
 }

@@ -1,9 +1,12 @@
 package record
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lists"
 )
 
 // dayOf returns the number of the UTC day since 1970.
@@ -49,9 +52,9 @@ func (r *Record) prune(now time.Time) {
 	}
 }
 
-// mayBeFull reports whether the record may have deleted entries to stay within MaxBytes. It is then
+// MayBeFull reports whether the record may have deleted entries to stay within MaxBytes. It is then
 // smaller than that limit by one segment at most, which can exceed maxSegmentBytes by a block.
-func (r *Record) mayBeFull() bool {
+func (r *Record) MayBeFull() bool {
 	var size int64
 	for _, l := range r.allLogs() {
 		size += l.snapshot.Load().segmentBytes()
@@ -63,14 +66,16 @@ func (r *Record) mayBeFull() bool {
 // entries of a standby can be far older than those that were deleted.
 func (r *Record) Since() time.Time {
 	oldest := alert.MillisOf(time.Now())
-	mayBeFull := r.mayBeFull()
+	mayBeFull := r.MayBeFull()
 	for _, l := range r.allLogs() {
 		v := l.snapshot.Load()
 		for i := 0; i < len(v.tail) && !mayBeFull; i++ {
 			oldest = min(oldest, v.tail[i].At)
 		}
-		if len(v.segments) > 0 && len(v.segments[0].blocks) > 0 {
-			oldest = min(oldest, v.segments[0].firstTime())
+		if segments := lists.Filter(v.segments, func(s segment) bool { return len(s.blocks) > 0 }); len(segments) > 0 {
+			// After a step of the clock, the first segment may not be the oldest.
+			earliest := slices.MinFunc(segments, func(a, b segment) int { return cmp.Compare(a.blocks[0].from, b.blocks[0].from) })
+			oldest = min(oldest, segments[0].firstTime(), earliest.firstTime())
 		}
 	}
 	return oldest.Time()

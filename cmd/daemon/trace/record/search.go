@@ -74,10 +74,6 @@ const matchTimeout = 1300 * time.Millisecond
 // it runs out of time or reaches a limit.
 func (r *Record) Search(ctx context.Context, q Query) SearchResult {
 	var result SearchResult
-	if r == nil {
-		return result
-	}
-
 	collected := collector{
 		result:        &result,
 		indexByID:     map[alert.ID]int{},

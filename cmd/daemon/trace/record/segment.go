@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -129,7 +130,7 @@ func (s *segment) newestTime() (at alert.Millis) {
 	return at
 }
 
-// firstTime returns when the segment's first entry was written. A block's header does not tell,
+// firstTime returns the earliest time of an entry in the segment's first block. The header does not tell,
 // since its time span begins with a change in SCOM, which can be months older.
 func (s *segment) firstTime() alert.Millis {
 	var decoder blockDecoder
@@ -142,5 +143,5 @@ func (s *segment) firstTime() alert.Millis {
 	if err != nil {
 		return first.to
 	}
-	return alert.Millis(times[0])
+	return alert.Millis(slices.Min(times))
 }
