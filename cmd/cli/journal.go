@@ -76,8 +76,7 @@ func runReport(ctx context.Context, t terminal, n *nodeClient, q v1.JournalQuery
 	case n.json:
 		return printJSON(t, report)
 	}
-	printReport(t, report)
-	return nil
+	return printReport(t, report)
 }
 
 // localZone returns this machine's time zone for a query, with its offset in minutes. It prefers a name

@@ -3,6 +3,7 @@ package cli
 import (
 	"bufio"
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -19,13 +20,12 @@ const journalLabelWidth, journalWhoWidth = 16, 14
 
 func printJournal(t terminal, pages iter.Seq2[v1.Journal, error]) error {
 	out := bufio.NewWriter(t.out)
-	defer out.Flush()
 	var last v1.Journal
 	day := ""
 	count := 0
 	for page, err := range pages {
 		if err != nil {
-			return err
+			return errors.Join(err, out.Flush()) // the last line must be whole
 		}
 		for _, e := range page.Entries {
 			if name := e.Time.Local().Format("Monday, 2 January 2006"); name != day {
@@ -66,7 +66,6 @@ func printGaps(out io.Writer, gaps []v1.JournalGap) {
 // printJournalJSON prints all pages as one v1.Journal, without holding them in memory.
 func printJournalJSON(t terminal, pages iter.Seq2[v1.Journal, error]) error {
 	out := bufio.NewWriter(t.out)
-	defer out.Flush()
 	var last v1.Journal
 	begin, separator := `{"entries": [`+"\n", ""
 	for page, err := range pages {
@@ -93,7 +92,7 @@ func printJournalJSON(t terminal, pages iter.Seq2[v1.Journal, error]) error {
 	return out.Flush()
 }
 
-func printReport(t terminal, report v1.Report) {
+func printReport(t terminal, report v1.Report) error {
 	fmt.Fprintf(t.out, "%s (%s)\n\n", report.Period(time.Local), report.From.Local().Format("MST"))
 	if len(report.ByTeam) == 0 {
 		fmt.Fprintln(t.out, "The report counts what pagers, chats and ticket systems were sent, and there are none.")
@@ -114,10 +113,13 @@ func printReport(t terminal, report v1.Report) {
 		row("Not delivering", team.Undelivered())
 		row("Top alerts", countsText(team.TopAlerts))
 		row("Top servers", countsText(team.TopServers))
-		table.Flush()
+		if err := table.Flush(); err != nil {
+			return err
+		}
 		fmt.Fprintln(t.out)
 	}
 	printGaps(t.out, report.Missing)
+	return nil
 }
 
 func responseText(r v1.ResponseTime) string {

@@ -24,7 +24,7 @@ func MuteEntry(m v1.Mute, why, by string, at time.Time) Entry {
 	e := Entry{
 		At: alert.MillisOf(at), Kind: v1.KindMute, Why: why, Destination: m.Destination, By: by,
 		Subject: m.ID, From: alert.MillisOf(m.From), Until: alert.MillisOf(m.Until),
-		Text: m.MuteSelection.String(), Lines: strings.Join(m.HostNames(), "\n"),
+		Text: m.String(), Lines: strings.Join(m.HostNames(), "\n"),
 	}
 	if m.Comment != "" {
 		e.Text += `, "` + m.Comment + `"`

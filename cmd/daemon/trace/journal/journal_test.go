@@ -232,7 +232,9 @@ func TestAChangeOfTheSettingsNamesTheTeamAndNoSecret(t *testing.T) {
 		got = append(got, e.Destination+" "+e.Lines)
 	}
 	text := strings.Join(got, "\n")
-	for _, want := range []string{`dba Computers[1]: added "sql02"`, "RoutingKey: changed (hidden)", "phone added {", "gone removed {", ` Filter: from "true" to`} {
+	for _, want := range []string{
+		`dba Computers[1]: added "sql02"`, "RoutingKey: changed (hidden)", "phone added {", "gone removed {", ` Filter: from "true" to`,
+	} {
 		if !strings.Contains(text, want) || strings.Contains(text, "SECRET") {
 			t.Fatalf("got\n%s\nwant %q, and no secret", text, want)
 		}
