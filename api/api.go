@@ -79,6 +79,8 @@ type Records interface {
 	// ErrTooManySearches, ErrInvalidPeriod or ErrNoRecord.
 	ListJournal(ctx context.Context, q v1.JournalQuery) (v1.Journal, error)
 	Report(ctx context.Context, q v1.JournalQuery) (v1.Report, error)
+	// JournalResend enters that somebody has had a destination's alerts sent again. It does not block.
+	JournalResend(destination, by, text string)
 	// History summarises the delivery of the last days.
 	History() v1.History
 	// Minutes calls each for every recorded minute, oldest first, until each returns an error.

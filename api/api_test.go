@@ -123,6 +123,8 @@ func (*node) ListJournal(_ context.Context, q v1.JournalQuery) (v1.Journal, erro
 	return v1.Journal{Missing: []v1.JournalGap{}, Entries: []v1.JournalEntry{{Kind: v1.KindPage, Name: q.Text}}}, nil
 }
 
+func (*node) JournalResend(string, string, string) {}
+
 func (*node) Report(context.Context, v1.JournalQuery) (v1.Report, error) {
 	dba := v1.TeamReport{Destination: "dba", Kind: v1.KindPage, Pages: 3, PagesByDay: []int{1, 2}}
 	dba.TopAlerts = []v1.PageCount{{Name: "Disk is full", Pages: 3}}

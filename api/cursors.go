@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"scomconnector/api/page"
@@ -105,6 +106,8 @@ func (s *server) rewind(r *http.Request, by string, order v1.RewindOrder) (write
 	if err != nil {
 		return writeResult{auditText: auditText}, err
 	}
+	_, destination, _ := strings.Cut(rewound.Pipeline, "/")
+	s.deps.Records.JournalResend(destination, by, "the changes since "+rewound.To.UTC().Format(time.RFC3339))
 	return writeResult{
 		body: rewound,
 		auditText: fmt.Sprintf("%s, from %s; at least %d alerts are sent again",

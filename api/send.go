@@ -29,7 +29,7 @@ var (
 
 // sendOpen sends a destination its open alerts again, or with Ended the alerts that have ended
 // there.
-func (s *server) sendOpen(r *http.Request, _ string, order v1.OpenOrder) (writeResult, error) {
+func (s *server) sendOpen(r *http.Request, by string, order v1.OpenOrder) (writeResult, error) {
 	sent, err := s.deps.Actions.SendOpen(r.Context(), order)
 	which := "open alerts"
 	if order.Ended {
@@ -42,6 +42,7 @@ func (s *server) sendOpen(r *http.Request, _ string, order v1.OpenOrder) (writeR
 	case order.DryRun:
 		return writeResult{body: sent, auditText: which + " of " + sent.Destination + " counted; nothing was sent"}, nil
 	}
+	s.deps.Records.JournalResend(sent.Destination, by, fmt.Sprintf("its %s (%d)", which, sent.Open))
 	return writeResult{
 		body:      sent,
 		auditText: fmt.Sprintf("%s are sent again to %s: %d", which, sent.Destination, sent.Open),

@@ -73,6 +73,7 @@ const (
 	KindAcknowledge JournalKind = "acknowledge" // a request that has passed through the connector
 	KindClose       JournalKind = "close"
 	KindState       JournalKind = "state" // a request for any other resolution state
+	KindSend        JournalKind = "send"  // somebody has asked to send alerts, or to send them again
 	KindMute        JournalKind = "mute"
 	KindSettings    JournalKind = "settings"
 	KindPerson      JournalKind = "person"
@@ -93,6 +94,7 @@ const (
 	WhyBegan    = "began"
 	WhyEnded    = "ended"
 	WhyOngoing  = "ongoing" // the mute or fault dates from before the period, at whose start it is listed
+	WhyRenamed  = "renamed"
 	WhyAdded    = "added"
 	WhyRemoved  = "removed"
 	WhyMute     = "mute" // with KindHeld, as is alert.PurposeSummary
@@ -102,7 +104,8 @@ const (
 const (
 	ResultParked     = "parked"     // the destination or SCOM has rejected it
 	ResultUnanswered = "unanswered" // it may have arrived, and is normally sent again
-	ResultUnneeded   = "unneeded"   // the request has changed nothing in SCOM
+	ResultUnneeded   = "unneeded"   // the request has changed nothing in SCOM, or the mute has saved no page
+	ResultSkipped    = "skipped"    // the request was not carried out, for the reason in Text
 	ResultOutage     = "outage"     // the fault has stopped delivery
 )
 
@@ -112,7 +115,7 @@ type JournalEntry struct {
 	Kind        JournalKind `json:"kind"`
 	Why         string      `json:"why,omitempty"`
 	Result      string      `json:"result,omitempty"`      // empty if nothing went wrong
-	Destination string      `json:"destination,omitempty"` // its name at that time
+	Destination string      `json:"destination,omitempty"` // its latest name
 	By          string      `json:"by,omitempty"`
 	Alert       string      `json:"alert,omitempty"` // the ID of the alert or summary
 	Name        string      `json:"name,omitempty"`
@@ -151,7 +154,7 @@ func (e JournalEntry) Description(zone *time.Location) string {
 		text = "Mute " + e.Mute + ", from " + e.From.In(zone).Format(layout) + " to " + e.Until.In(zone).Format(layout) + ": " + text
 	case e.Why == WhyOngoing:
 		text = "Since " + e.From.In(zone).Format(layout) + ": " + text
-	case e.Why == WhyEnded:
+	case e.Kind == KindFault && e.Why == WhyEnded:
 		text = "Over after " + human.Duration(e.Until.Sub(e.From)) + ": " + text
 	}
 	return OneLine(strings.TrimSpace(text))
@@ -184,16 +187,19 @@ const NightBegins, NightEnds = 22, 7
 type TeamReport struct {
 	Destination string      `json:"destination"`
 	Kind        JournalKind `json:"kind"`
-	Pages       int         `json:"pages"` // see alert.Purpose.IsNews
+	Pages       int         `json:"pages"` // see alert.Purpose.IsNews; also a reminder after a known resolve
 	AtNight     int         `json:"atNight"`
 	AtWeekends  int         `json:"atWeekends"`
 	OutOfHours  int         `json:"outOfHours"` // at night, at weekends, or both
-	Reminders   int         `json:"reminders"`
-	Parked      int         `json:"parked"`
+	// Reminders counts the reminders and resent alerts that are not known to have paged. They have, if
+	// somebody had resolved the incident.
+	Reminders           int `json:"reminders"`
+	RemindersOutOfHours int `json:"remindersOutOfHours"`
+	Parked              int `json:"parked"`
 
 	Acknowledged ResponseTime `json:"acknowledged"`
 	Closed       ResponseTime `json:"closed"`
-	// These count the alerts that were held back and never paged. The summaries' own pages are subtracted.
+	// These count the alerts that were held back, and neither have paged nor wait to. The summaries' own pages are subtracted.
 	SavedBySummaries int `json:"savedBySummaries"`
 	SavedByMutes     int `json:"savedByMutes"`
 

@@ -72,8 +72,8 @@ func WriteJournalCSV(w io.Writer, pages iter.Seq2[Journal, error], zone *time.Lo
 // WriteCSV writes a row for each team, and one for the total.
 func (r Report) WriteCSV(w io.Writer, zone *time.Location) error {
 	rows := [][]string{{byteOrderMark + "team", "kind", "from", "to", "pages", "at night", "at weekends", "out of hours", "reminders",
-		"parked", "acknowledged", "median seconds to acknowledge", "closed", "median seconds to close", "saved by summaries",
-		"saved by mutes", "seconds not delivering", "top alerts", "top servers", "missing"}}
+		"reminders out of hours", "parked", "acknowledged", "median seconds to acknowledge", "closed", "median seconds to close",
+		"saved by summaries", "saved by mutes", "seconds not delivering", "top alerts", "top servers", "missing"}}
 	var missing []string
 	for _, gap := range r.Missing {
 		missing = append(missing, gap.Text)
@@ -82,7 +82,7 @@ func (r Report) WriteCSV(w io.Writer, zone *time.Location) error {
 	for _, t := range append(r.ByTeam[:len(r.ByTeam):len(r.ByTeam)], r.Total) {
 		row := []string{SpreadsheetText(cmp.Or(t.Destination, "(total)")), string(t.Kind),
 			r.From.In(zone).Format(time.DateTime), r.To.In(zone).Format(time.DateTime)}
-		for _, n := range []int{t.Pages, t.AtNight, t.AtWeekends, t.OutOfHours, t.Reminders, t.Parked} {
+		for _, n := range []int{t.Pages, t.AtNight, t.AtWeekends, t.OutOfHours, t.Reminders, t.RemindersOutOfHours, t.Parked} {
 			row = append(row, strconv.Itoa(n))
 		}
 		for _, response := range []ResponseTime{t.Acknowledged, t.Closed} {

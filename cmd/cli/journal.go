@@ -25,8 +25,10 @@ It lists the last 24 hours by default. TEXT searches the whole journal for entri
 host, a person, a mute's ID or "parked". A search also lists the alerts that mutes and summaries held back ("held"),
 and the states that SCOM showed afterwards ("seen").
 
---report sums the last 30 days for each team instead. Reminders and ends do not count as pages. The night is from
-22:00 to 07:00. Times are in this terminal's time zone.
+--report sums the last 30 days for each team instead. The night is from 22:00 to 07:00. A reminder pages only if
+somebody has resolved its incident. It counts as a page if SyncBack has seen that, and otherwise as a reminder.
+
+Times are in this terminal's time zone.
 
 Exit code: 0 if the journal was read, even if a period is missing.`,
 		Example: `  scomconnector journal --from 02:00 --to 03:00

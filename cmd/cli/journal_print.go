@@ -104,8 +104,9 @@ func printReport(t terminal, report v1.Report) error {
 			human.Count(team.Pages, kind, kind+"s"), human.Number(team.AtNight), human.Number(team.AtWeekends))
 		table := newTable(t.out, "")
 		row := func(label, text string) { fmt.Fprintf(table, "  %s\t%s\n", label, text) }
-		row("Reminders; parked", human.Number(team.Reminders)+"; "+human.Number(team.Parked))
+		row("Parked", human.Number(team.Parked))
 		if team.Kind == v1.KindPage {
+			row("Reminders, which may have paged", human.Number(team.Reminders)+", "+human.Number(team.RemindersOutOfHours)+" out of hours")
 			row("Median to acknowledge", responseText(team.Acknowledged))
 			row("Median to close", responseText(team.Closed))
 			row("Saved by summaries; mutes", human.Number(team.SavedBySummaries)+"; "+human.Number(team.SavedByMutes))

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/trace/journal"
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/cmd/demo/site"
@@ -32,6 +33,7 @@ func writePastWeek(ctx context.Context, n *node, now time.Time) {
 	at := func(daysAgo, hour, minute int) time.Time {
 		return time.Date(year, month, day-daysAgo, hour, minute, week.random.IntN(60), 0, now.Location())
 	}
+	week.entries = append(week.entries, journal.TermEntry(state.LeaderChange{At: at(7, 0, 0), Node: n.id}, true, time.Time{}))
 	titles := site.Titles()
 	for daysAgo := 7; daysAgo >= 0; daysAgo-- {
 		for range 3 + week.random.IntN(8) {
@@ -50,6 +52,7 @@ func writePastWeek(ctx context.Context, n *node, now time.Time) {
 			written.Add(e)
 		}
 	}
+	written.EndTerm(n.id, now)
 	stopped, stop := context.WithCancel(ctx)
 	stop()
 	for _, shelf := range written.Shelves() {

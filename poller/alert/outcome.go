@@ -122,8 +122,9 @@ type Change struct {
 	// Provisional is set if the version is not committed as sent, so each poll that returns it
 	// leads to a new decision. The field is not stored.
 	Provisional bool
-	// Purpose is set if an event was posted or parked. Only the journal stores it.
+	// Only the journal uses the last two fields. Purpose is set if an event was posted or parked.
 	Purpose Purpose
+	IsBrief bool // the alert has ended within HoldSeconds
 }
 
 // Purpose says why people are sent an event. The values are stored, and shown in the API.
@@ -133,16 +134,17 @@ type Purpose string
 const (
 	PurposeNew      Purpose = "new"      // the alert has opened or reopened
 	PurposeWorse    Purpose = "worse"    // it has become more severe
-	PurposeAgain    Purpose = "again"    // its rule has failed again after a pause
+	PurposeAgain    Purpose = "again"    // its rule has failed again after a pause, or a reminder cannot be silent
 	PurposeSummary  Purpose = "summary"  // a summary stands for several alerts
 	PurposeAlarm    Purpose = "alarm"    // the connector itself has a fault
 	PurposeReminder Purpose = "reminder" // the fault lasts
+	PurposeResent   Purpose = "resent"   // it repeats an earlier trigger, as after a rewind
 	PurposeUpdate   Purpose = "update"   // any other change, such as an acknowledgement
 	PurposeEnd      Purpose = "end"
 )
 
 // IsNews reports whether the event tells people of a fault that they do not know. At a pager, such
-// an event counts as a page. A reminder does not, because it is silent while its incident is open.
+// an event counts as a page. A reminder or a resent event is silent while its incident is open.
 func (p Purpose) IsNews() bool {
 	return p == PurposeNew || p == PurposeWorse || p == PurposeAgain || p == PurposeSummary || p == PurposeAlarm
 }

@@ -31,6 +31,7 @@ func (r *reader) recordDecision(row *row) {
 	change := r.newChange(row.Alert, row.decision.Outcome)
 	change.Provisional = row.decision.Action == decide.CoveredByInFlight
 	change.RepeatCause = row.decision.RepeatCause
+	change.IsBrief = change.State >= alert.StateResolved && change.LastModified.Sub(change.RaisedAt) < r.pipeline.cfg.Hold
 	if id, end := r.query.mutes.responsible(row.Alert, row.decision); id != "" {
 		change.Detail = id
 		change.Delay = r.clock.At(end).Sub(change.LastModified)

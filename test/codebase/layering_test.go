@@ -44,7 +44,7 @@ var mayImport = map[string][]string{
 	"cmd/setup":              {"cluster", "poller/scom", "deploy/moogsoft", "deploy/service", "cmd/settings/"},
 	"cmd/daemon":             {"api/", "cluster/", "poller/", "publisher/", "deploy/service", "cmd/settings/"},
 	"cmd/tools":              {"api/", "cluster/", "poller/scom", "poller/syncback", "publisher/", "deploy/service", "cmd/settings/", "cmd/daemon"},
-	"cmd/demo":               {"api/client", "api/v1", "cluster", "cmd/daemon/", "cmd/settings"},
+	"cmd/demo":               {"api/client", "api/v1", "cluster", "cluster/state", "cmd/daemon/", "cmd/settings"},
 	"cmd/cli":                {"api/", "cluster/", "poller/", "publisher/", "cmd/", "deploy/service"},
 	"cmd/scomconnector":      {"cmd/cli"},
 	"deploy/moogsoft":        {},

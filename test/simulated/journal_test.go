@@ -53,7 +53,7 @@ func TestTheJournalTellsANightOnEveryNode(t *testing.T) {
 		if _, missing := w.journalLabels("witness"); len(missing) != 1 || !strings.Contains(missing[0].Text, "node primary since") {
 			w.t.Errorf("got the gaps %+v, want that of the lost node", missing)
 		}
-		if err := os.RemoveAll(filepath.Join(w.records, "primary")); err != nil {
+		if err := os.RemoveAll(filepath.Join(w.folder("primary"), "data", "record")); err != nil {
 			w.t.Fatal(err)
 		}
 		w.start("primary")
@@ -64,8 +64,8 @@ func TestTheJournalTellsANightOnEveryNode(t *testing.T) {
 		for _, want := range []string{"failover", "settings dba", "person: added", "page: new dba", "acknowledge alice", "mute: set",
 			"fault: began (outage)", "failover", "fault: ended (outage)"} {
 			i := slices.IndexFunc(rest, func(label string) bool { return strings.HasPrefix(label, want) })
-			if i < 0 || len(missing) > 0 {
-				w.t.Fatalf("got %q and the gaps %+v, want %q in its place", got, missing, want)
+			if i < 0 || len(missing) != 1 || !strings.Contains(missing[0].Text, "Node primary led from") {
+				w.t.Fatalf("got %q and the gaps %+v, want %q in its place, and the gap of the lost disk", got, missing, want)
 			}
 			rest = rest[i+1:]
 		}
@@ -91,7 +91,7 @@ func TestTheJournalTellsANightOnEveryNode(t *testing.T) {
 			w.t.Fatal(err)
 		}
 		total := report.Total
-		if total.Pages != 1 || total.SavedByMutes != 1 || (total.Acknowledged.MedianSeconds+30)/60 != 4 {
+		if total.Pages != 1 || total.SavedByMutes != 0 || (total.Acknowledged.MedianSeconds+30)/60 != 4 { // the muted alert still waits
 			w.t.Errorf("got %+v", total)
 		}
 		if total.UndeliveredSeconds < 100 || total.UndeliveredSeconds > 200 {
@@ -110,6 +110,25 @@ func TestTheReportCountsTheTimeInWhichNoNodeRan(t *testing.T) {
 		report, err := w.operator("primary").Report(w.t.Context(), v1.JournalQuery{})
 		if lasted := time.Duration(report.Total.UndeliveredSeconds) * time.Second; err != nil || (lasted-3*time.Hour).Abs() > time.Minute {
 			w.t.Errorf("got %v without delivery and %v, want 3 hours", lasted, err)
+		}
+	})
+}
+
+func TestTheJournalNamesAWindowAndATimeWithoutAJournal(t *testing.T) {
+	inWorld(t, site{settings: `"MuteWindows": [{"Host": "web*", "Days": "Sat", "Hours": "00:05-00:10", "TimeZone": "UTC"}],`}, func(w *world) {
+		w.pass(time.Minute)
+		w.orderedMute("primary", v1.MuteSelection{Host: "sql07"})
+		w.stop("primary")
+		if err := os.RemoveAll(filepath.Join(w.records, "primary", "journal", "actions")); err != nil {
+			w.t.Fatal(err)
+		}
+		w.start("primary")
+		w.pass(15 * time.Minute)
+		got, missing := w.journalLabels("primary")
+		text := strings.Join(got, "; ")
+		w.textHas(text, "mute: set somebody", "mute: began; mute: expired")
+		if len(missing) != 1 || !strings.Contains(missing[0].Text, "kept no journal") {
+			w.t.Errorf("got the gaps %+v, want the first term", missing)
 		}
 	})
 }

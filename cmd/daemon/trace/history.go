@@ -33,7 +33,7 @@ func (r *Recorder) Observe(status *v1.Status, assessment health.Assessment, lead
 		return // the cluster is not formed yet
 	}
 
-	r.passToJournal(assessment, leaderlessSeconds)
+	r.passToJournal(status, assessment)
 
 	sample := history.Sample{
 		Level:           history.OK,

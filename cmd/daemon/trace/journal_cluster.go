@@ -3,6 +3,7 @@ package trace
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	v1 "scomconnector/api/v1"
@@ -10,140 +11,171 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/daemon/trace/journal"
-	"scomconnector/poller/alert"
-	"scomconnector/poller/kit/human"
 )
 
-// This file enters faults, failovers and changes of the settings in the journal. The leader takes the
-// last two from the replicated state, so that it also enters those that a crash has left out.
+// This file enters faults, terms, changes of the settings and weekly mutes in the journal. The leader
+// takes what it can from the replicated state, so it also enters what a crash or an earlier release
+// has left out.
 
-// observation is one second's status, for journalCluster.
+// observation is one second's status, for a clusterJournal.
 type observation struct {
-	at         time.Time
-	faults     []health.Fault
-	leaderless period // the last one
+	at     time.Time
+	leader string
+	faults []health.Fault
+	mutes  []v1.Mute
 }
 
-type period struct{ from, until time.Time }
-
-// passToJournal does not wait, because journalCluster may be reading a slow disk.
-func (r *Recorder) passToJournal(assessment health.Assessment, leaderlessSeconds int) {
-	now := time.Now()
-	if leaderlessSeconds > 1 { // a handover takes less
-		r.leaderless = period{from: now.Add(-time.Duration(leaderlessSeconds) * time.Second), until: now}
-	}
+// passToJournal does not wait, because the clusterJournal may be reading a slow disk.
+func (r *Recorder) passToJournal(status *v1.Status, assessment health.Assessment) {
 	select {
-	case r.observations <- observation{at: now, faults: assessment.Faults(), leaderless: r.leaderless}:
+	case r.observations <- observation{at: time.Now(), leader: status.Leader, faults: assessment.Faults(), mutes: status.Mutes}:
 	default:
 	}
 }
 
+// clusterJournal is the state of the goroutine that enters the observations.
+type clusterJournal struct {
+	*Recorder
+	timeline *journal.Timeline
+	faults   *journal.Faults
+	term     state.LeaderChange   // zero while this node does not lead
+	ledUntil map[string]time.Time // when each node was last seen to lead
+	settings time.Time            // of the newest version that is entered
+}
+
 // journalCluster enters what the observations show, until ctx is done.
 func (r *Recorder) journalCluster(ctx context.Context) {
-	var entered []journal.Entry // about settings and failovers
-	var faults *journal.Faults
-	var wasLeading bool
-	var lastState [2]time.Time
-	for r.Journal != nil {
-		var seen observation
+	if r.Journal == nil {
+		return
+	}
+	c := &clusterJournal{Recorder: r, faults: r.Journal.TrackFaults(r.Node.NodeID), ledUntil: map[string]time.Time{}}
+	c.readTimeline(ctx)
+	r.Journal.EndCrashedTerm(c.timeline, r.Node.NodeID, r.lastLed)
+	for {
 		select {
 		case <-ctx.Done():
+			c.endTerm(time.Now())
 			return
-		case seen = <-r.observations:
-		}
-
-		isLeading := r.Cluster.View().Leading
-		if faults == nil || isLeading != wasLeading {
-			entered, faults = r.resumeJournal(ctx, isLeading)
-			wasLeading = isLeading
-			lastState = [2]time.Time{}
-		}
-		faults.Observe(seen.at, seen.faults)
-
-		changes, versions := r.state.LeaderChanges(), r.state.ConfigVersions()
-		if !isLeading || len(changes) == 0 || len(versions) == 0 {
-			continue
-		}
-		newestTerm := slices.MaxFunc(changes, func(a, b state.LeaderChange) int { return a.At.Compare(b.At) })
-		if current := [...]time.Time{newestTerm.At, versions[0].At}; current != lastState {
-			lastState = current
-			entered = r.addMissing(entered, append(r.failoverEntries(changes, newestTerm, seen.leaderless), r.settingsEntries()...))
+		case seen := <-r.observations:
+			c.observe(ctx, seen)
 		}
 	}
 }
 
-// resumeJournal reads what the journal already has. A new leader first fetches the other nodes' parts.
-func (r *Recorder) resumeJournal(ctx context.Context, isLeading bool) ([]journal.Entry, *journal.Faults) {
+func (c *clusterJournal) observe(ctx context.Context, seen observation) {
+	var term state.LeaderChange
+	changes := c.terms()
+	if len(changes) > 0 && changes[0].Node == c.Node.NodeID && c.Cluster.View().Leading {
+		term = changes[0]
+	}
+
+	isLeading := term.Node != ""
+	switch {
+	case term != c.term:
+		c.endTerm(seen.at)
+		c.term = term
+		c.faults = c.Journal.TrackFaults(c.Node.NodeID)
+		if isLeading {
+			c.beginTerm(ctx, changes, seen)
+		} else {
+			c.readTimeline(ctx)
+		}
+	case isLeading && c.hasNewActions.Swap(false): // a former leader may have left a fault open
+		c.readTimeline(ctx)
+	}
+	c.ledUntil[seen.leader] = seen.at
+	c.faults.Observe(seen.at, seen.faults)
+	if !isLeading {
+		return
+	}
+
+	c.enterSettings()
+	for _, m := range seen.mutes {
+		if m.Schedule != "" && m.Active {
+			c.Journal.AddIfMissing(c.timeline, journal.MuteEntry(m, v1.WhyBegan, "", seen.at))
+		}
+	}
+}
+
+// terms lists the starts of terms, newest first. It leaves out those of a witness, which sends nothing
+// and passes leadership on at once.
+func (c *clusterJournal) terms() []state.LeaderChange {
+	view := c.Cluster.View()
+	return slices.DeleteFunc(c.state.LeaderChanges(), func(change state.LeaderChange) bool {
+		member, _ := view.Member(change.Node)
+		return member.Role == cluster.Witness
+	})
+}
+
+func (c *clusterJournal) readTimeline(ctx context.Context) {
+	flushCtx, cancel := context.WithTimeout(ctx, gatherTimeout)
+	defer cancel()
+	_ = c.flush(flushCtx)                   // without it an entry may be made twice, which a reader ignores
+	c.timeline, _ = c.Journal.Timeline(ctx) // it fails only when the node stops
+	c.faults.Inherit(c.timeline, c.term.Node != "")
+}
+
+// beginTerm enters this node's term, and the earlier terms and mutes that the journal lacks.
+func (c *clusterJournal) beginTerm(ctx context.Context, changes []state.LeaderChange, seen observation) {
+	var predecessorSeen time.Time
+	if len(changes) > 1 && changes[1].Node != c.Node.NodeID {
+		predecessorSeen = c.ledUntil[changes[1].Node]
+	}
+	c.Journal.Add(journal.TermEntry(c.term, true, predecessorSeen))
+
 	copyCtx, cancel := context.WithTimeout(ctx, gatherTimeout)
 	defer cancel()
-	if isLeading {
-		r.copyHistoriesNow(copyCtx)
-		r.catchUp(copyCtx, nil)
-	} else {
-		_ = r.flush(copyCtx) // without it, a fault's beginning may be entered twice
+	c.catchUp(copyCtx, nil)
+	c.readTimeline(ctx)
+	for _, change := range slices.Backward(changes[1:]) {
+		c.Journal.AddIfMissing(c.timeline, journal.TermEntry(change, false, time.Time{}))
 	}
-	entered, openFaults, _ := r.Journal.Actions(ctx) // it fails only when the node stops
-	return entered, r.Journal.TrackFaults(r.Node.NodeID, isLeading, openFaults)
-}
-
-// addMissing adds the candidates that are neither entered nor expired, and returns all that are entered then.
-func (r *Recorder) addMissing(entered, candidates []journal.Entry) []journal.Entry {
-	earlier := entered
-	for _, e := range candidates {
-		isSame := func(other journal.Entry) bool {
-			return other.At == e.At && other.Kind == e.Kind && other.Subject == e.Subject
-		}
-		if !slices.ContainsFunc(earlier, isSame) && time.Since(e.At.Time()) < journal.Retention {
-			r.Journal.Add(e)
-			entered = append(entered, e)
+	for _, m := range seen.mutes {
+		if m.Schedule == "" {
+			setAt := slices.MinFunc([]time.Time{m.From, seen.at}, time.Time.Compare)
+			c.Journal.AddIfMissing(c.timeline, journal.MuteEntry(m, v1.WhySet, m.By, setAt))
 		}
 	}
-	return entered
+	c.settings = time.Time{}
 }
 
-func (r *Recorder) settingsEntries() (entries []journal.Entry) {
+// endTerm enters the end of this node's term, if it has one. It was last seen up to a second ago.
+func (c *clusterJournal) endTerm(now time.Time) {
+	if c.term.Node == "" {
+		return
+	}
+	end := slices.MinFunc([]time.Time{now, c.ledUntil[c.Node.NodeID].Add(time.Second)}, time.Time.Compare)
+	if terms := c.terms(); len(terms) > 0 && terms[0] != c.term {
+		next := terms[0]
+		isSuccessor := next.Node == c.Node.NodeID || end.Sub(next.At).Abs() <= 2*time.Second // not the other side of a split pair
+		if isSuccessor {
+			end = next.At.Add(-time.Millisecond)
+		}
+	}
+	c.Journal.EndTerm(c.Node.NodeID, slices.MaxFunc([]time.Time{end, c.term.At}, time.Time.Compare))
+}
+
+// enterSettings enters the versions of the settings that the journal lacks, once there is a new one.
+func (c *clusterJournal) enterSettings() {
+	if versions := c.state.ConfigVersions(); len(versions) == 0 || versions[0].At.Equal(c.settings) {
+		return
+	}
+	renames, _ := c.Settings.History().Lineage()
 	var previous state.ConfigVersion
-	for _, version := range slices.Backward(r.state.ConfigHistory()) {
-		entries = append(entries, journal.SettingsEntries(version, previous)...)
+	for _, version := range slices.Backward(c.state.ConfigHistory()) {
+		if !c.timeline.HasVersion(version) {
+			for _, e := range journal.SettingsEntries(version, previous) {
+				c.Journal.AddIfMissing(c.timeline, e)
+			}
+		}
+		for _, rename := range renames {
+			if rename.SettingsVersion == version.Version {
+				_, from, _ := strings.Cut(rename.From, "/")
+				_, to, _ := strings.Cut(rename.To, "/")
+				c.Journal.AddIfMissing(c.timeline, journal.RenameEntry(version, from, to))
+			}
+		}
 		previous = version
 	}
-	return entries
-}
-
-// failoverEntries describe the terms. Only for the newest is the time without a leader known.
-func (r *Recorder) failoverEntries(changes []state.LeaderChange, newest state.LeaderChange, leaderless period) (entries []journal.Entry) {
-	for _, change := range changes {
-		e := journal.Entry{At: alert.MillisOf(change.At), Kind: v1.KindFailover, Subject: change.Node, Text: change.Node + " leads"}
-		if change == newest && change.Cause != string(cluster.CauseFormed) {
-			e.From = alert.MillisOf(r.leaderlessSince(change.At, leaderless))
-			e.Until = e.At
-		}
-		if e.From < e.Until {
-			e.Text += ", after " + human.Duration(e.Until.Sub(e.From)) + " without a leader"
-		}
-		e.Text = human.Join(": ", e.Text, v1.OneLine(change.Reason))
-		entries = append(entries, e)
-	}
-	return entries
-}
-
-// maxTermDelay is how long after an election its term can begin, as when a witness passes it on.
-const maxTermDelay = 15 * time.Second
-
-// leaderlessSince returns since when no node had led before a term. The history adds the minutes in
-// which this node was not running.
-func (r *Recorder) leaderlessSince(term time.Time, observed period) time.Time {
-	since := term
-	if term.Sub(observed.until) < maxTermDelay && observed.from.Before(term) {
-		since = observed.from
-	}
-	if began := r.history.Since(); !began.IsZero() {
-		for _, minute := range slices.Backward(r.history.Minutes(began, since)) {
-			if len(minute.Leaders) > 0 {
-				break
-			}
-			since = minute.At
-		}
-	}
-	return since
+	c.settings = previous.At
 }

@@ -235,5 +235,6 @@ func (p *PipelineRecorder) RecordSendRequest(request state.SendRequest) {
 			At:      alert.MillisOf(time.Now()),
 		}
 		p.recorder.record.Append(record.Entry{Change: change, Pipeline: p.pipeline})
+		p.recorder.Journal.AddChange(p.destination, p.audience, &change)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -25,11 +26,12 @@ import (
 
 // Config holds the dependencies of a Recorder.
 type Config struct {
-	Node    *settings.Node
-	Dir     string // holds the record and the history; if empty, there is no record and the history is in memory
-	Cluster rpc.Cluster
-	Peers   *rpc.Peers
-	Log     hclog.Logger
+	Node     *settings.Node
+	Dir      string // holds the record and the history; if empty, there is no record and the history is in memory
+	Cluster  rpc.Cluster
+	Peers    *rpc.Peers
+	Settings *settings.Current
+	Log      hclog.Logger
 }
 
 // Recorder writes one node's record and history, and keeps copies of those of the other nodes. It
@@ -38,16 +40,17 @@ type Recorder struct {
 	Config
 	Journal *journal.Journal // nil if the node keeps no record
 
-	state        *state.State
-	cache        *record.Cache             // prevents duplicate entries, and holds titles
-	record       *record.Record            // nil if the node keeps no record
-	records      map[string]*record.Record // all that are copied between nodes, by name
-	history      *history.Store            // kept on a witness too
-	copies       copyProgress
-	ownFilters   ownFilters
-	historyCache historyCache
-	observations chan observation // from Observe to journalCluster
-	leaderless   period           // the last time without a leader; only Observe uses it
+	state         *state.State
+	cache         *record.Cache             // prevents duplicate entries, and holds titles
+	record        *record.Record            // nil if the node keeps no record
+	records       map[string]*record.Record // all that are copied between nodes, by name
+	history       *history.Store            // kept on a witness too
+	copies        copyProgress
+	ownFilters    ownFilters
+	historyCache  historyCache
+	observations  chan observation // from Observe to journalCluster
+	hasNewActions atomic.Bool      // another node's actions have been copied
+	lastLed       time.Time        // the last minute in which an earlier process of this node led
 }
 
 // New opens the record and the history, and serves them to the other nodes.
@@ -75,6 +78,7 @@ func New(cfg Config) *Recorder {
 		r.records["trace"] = r.record // it is copied last, because of its name
 	}
 	r.history = history.Open(historyDir, node.NodeID, cfg.Log.Named("history"))
+	r.lastLed = r.history.LastLed(time.Now())
 
 	recordsCall.Serve(cfg.Peers, r.serveRecords)
 	historyCall.Serve(cfg.Peers, r.serveHistory)
@@ -84,12 +88,16 @@ func New(cfg Config) *Recorder {
 // Run writes to disk and copies from the other nodes until ctx is done.
 func (r *Recorder) Run(ctx context.Context) {
 	var wg sync.WaitGroup
-	for _, run := range []func(context.Context){r.copyRecords, r.history.Run, r.copyHistories, r.journalCluster} {
+	for _, run := range []func(context.Context){r.copyRecords, r.history.Run, r.copyHistories} {
 		wg.Go(func() { run(ctx) })
 	}
+	// The records stop last, so that they get the end of this node's term.
+	recordsCtx, stopRecords := context.WithCancel(context.WithoutCancel(ctx))
 	for _, rec := range r.records {
-		wg.Go(func() { rec.Run(ctx) })
+		wg.Go(func() { rec.Run(recordsCtx) })
 	}
+	r.journalCluster(ctx)
+	stopRecords()
 	wg.Wait()
 }
 

@@ -12,6 +12,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/rpc"
 	"scomconnector/cmd/daemon/trace/history"
+	"scomconnector/cmd/daemon/trace/journal"
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/poller/kit/retry"
 )
@@ -116,6 +117,9 @@ func (r *Recorder) copyRecord(ctx context.Context, member string, flushes bool) 
 			err = cmp.Or(err, rec.Import(part))
 		}
 	}
+	if len(resp.Parts[journal.ActionsShelf]) > 0 {
+		r.hasNewActions.Store(true)
+	}
 	if err != nil || resp.More {
 		return err == nil, err
 	}
@@ -192,21 +196,17 @@ func (r *Recorder) serveHistory(_ context.Context, req historyRequest) (history.
 // copyHistories copies the other nodes' histories until ctx is done.
 func (r *Recorder) copyHistories(ctx context.Context) {
 	for range retry.Every(ctx, historyCopyInterval) {
-		r.copyHistoriesNow(ctx)
-	}
-}
-
-func (r *Recorder) copyHistoriesNow(ctx context.Context) {
-	for _, m := range r.Cluster.View().Members {
-		for more := m.NodeID != r.Node.NodeID && m.InContact(); more && ctx.Err() == nil; {
-			chunk, err := historyCall.Request(ctx, r.Peers, m.NodeID, historyRequest{uint64(r.history.NewestMinute(m.NodeID))})
-			if err == nil {
-				err = r.history.Import(m.NodeID, chunk, time.Now())
-			}
-			more = chunk.More
-			if err != nil { // unreachable
-				r.Log.Debug("no copy of a history", "member", m.NodeID, "error", err)
-				break
+		for _, m := range r.Cluster.View().Members {
+			for more := m.NodeID != r.Node.NodeID && m.InContact(); more && ctx.Err() == nil; {
+				chunk, err := historyCall.Request(ctx, r.Peers, m.NodeID, historyRequest{uint64(r.history.NewestMinute(m.NodeID))})
+				if err == nil {
+					err = r.history.Import(m.NodeID, chunk, time.Now())
+				}
+				more = chunk.More
+				if err != nil { // unreachable
+					r.Log.Debug("no copy of a history", "member", m.NodeID, "error", err)
+					break
+				}
 			}
 		}
 	}

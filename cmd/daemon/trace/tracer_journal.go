@@ -12,6 +12,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/trace/explain"
 	"scomconnector/cmd/daemon/trace/journal"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/lists"
 )
@@ -67,6 +68,7 @@ func (t *Tracer) beginReading(
 		return q, nil, nil, fmt.Errorf("%w: %w", api.ErrInvalidPeriod, err)
 	}
 	for _, m := range missing {
+		q.OutOfReach = append(q.OutOfReach, m.Node)
 		since := ""
 		if !m.After.IsZero() {
 			since = " since " + q.Format(m.After)
@@ -104,4 +106,9 @@ func (t *Tracer) appendDestinationGap(gaps []v1.JournalGap, q journal.Query, has
 		text = fmt.Sprintf("No destination is named %q now. The settings have %s.", q.Destination, human.List(names, "and"))
 	}
 	return q.AppendGap(gaps, time.Time{}, q.To.Time(), text)
+}
+
+// JournalResend implements api.Records.
+func (r *Recorder) JournalResend(destination, by, text string) {
+	r.Journal.Add(journal.Entry{At: alert.MillisOf(time.Now()), Kind: v1.KindSend, Destination: destination, By: by, Text: text})
 }

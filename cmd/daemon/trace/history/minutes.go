@@ -124,3 +124,15 @@ func (s *Store) mergeMinute(m uint32) Minute {
 	}
 	return merged
 }
+
+// LastLed returns the beginning of the last minute up to the given time in which this node led, or zero.
+func (s *Store) LastLed(before time.Time) time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for age := range min(uint32(ringSlots), minuteOf(before)) {
+		if row := s.local.rowAt(minuteOf(before) - age); row.minute != 0 && s.local.texts[row.leaderHash] == s.node {
+			return timeOf(row.minute)
+		}
+	}
+	return time.Time{}
+}

@@ -1,9 +1,7 @@
 package journal
 
 import (
-	"context"
 	"fmt"
-	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,13 +9,14 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
-	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 )
 
-// This file makes and reads the entries about the connector itself.
+// This file makes the entries about mutes and settings.
+
+const periodSeparator = "@"
 
 // MuteEntry describes a change of a mute.
 func MuteEntry(m v1.Mute, why, by string, at time.Time) Entry {
@@ -25,6 +24,10 @@ func MuteEntry(m v1.Mute, why, by string, at time.Time) Entry {
 		At: alert.MillisOf(at), Kind: v1.KindMute, Why: why, Destination: m.Destination, By: by,
 		Subject: m.ID, From: alert.MillisOf(m.From), Until: alert.MillisOf(m.Until),
 		Text: m.String(), Lines: strings.Join(m.HostNames(), "\n"),
+	}
+	e.From = min(e.From, e.Until) // it may be ended before it begins
+	if m.Schedule != "" {         // each period of a weekly window is a mute of its own
+		e.Subject += periodSeparator + m.From.UTC().Format(time.RFC3339)
 	}
 	if m.Comment != "" {
 		e.Text += `, "` + m.Comment + `"`
@@ -60,6 +63,14 @@ func SettingsEntries(version, previous state.ConfigVersion) (entries []Entry) {
 	return entries
 }
 
+// RenameEntry describes that a version of the settings has renamed a destination. Lines has the old name.
+func RenameEntry(version state.ConfigVersion, from, to string) Entry {
+	return Entry{
+		At: alert.MillisOf(version.At), Kind: v1.KindSettings, Why: v1.WhyRenamed, Destination: to, By: version.Author,
+		Subject: fmt.Sprint(version.Version), Text: "Its earlier name", Lines: from,
+	}
+}
+
 func describeChange(c settings.Change) string {
 	key := destinationKey.ReplaceAllString(c.Key, "")
 	switch {
@@ -71,53 +82,4 @@ func describeChange(c settings.Change) string {
 		return key + ": changed (hidden)"
 	}
 	return key + ": from " + c.Old + " to " + c.New
-}
-
-// eachAction calls visit for each action before the given time, oldest first. It leaves out an entry
-// that two leaders have both made from the replicated state.
-func (j *Journal) eachAction(ctx context.Context, to alert.Millis, visit func(Entry)) (corrupt int, _ error) {
-	var sameTime []Entry
-	return record.InOrder(ctx, []*record.Record{j.actions}, 0, to, func(stored *record.Entry, node string) bool {
-		e := decode(stored, node)
-		if len(sameTime) > 0 && sameTime[0].At != e.At {
-			sameTime = sameTime[:0]
-		}
-		isFromState := e.Kind == v1.KindSettings || e.Kind == v1.KindFailover
-		isRepeat := isFromState && slices.ContainsFunc(sameTime, func(other Entry) bool {
-			return other.Kind == e.Kind && other.Destination == e.Destination && other.Subject == e.Subject
-		})
-		if e.Kind != "" && !isRepeat {
-			sameTime = append(sameTime, e)
-			visit(e)
-		}
-		return true
-	})
-}
-
-// Actions returns the entries about settings and failovers, and the beginnings of the faults that have
-// not ended.
-func (j *Journal) Actions(ctx context.Context) (done []Entry, openFaults map[string]Entry, _ error) {
-	open := openEntries{}
-	_, err := j.eachAction(ctx, math.MaxInt64, func(e Entry) {
-		switch e.Kind {
-		case v1.KindSettings, v1.KindFailover:
-			done = append(done, e)
-		case v1.KindFault:
-			open.observe(e)
-		}
-	})
-	return done, open, err
-}
-
-// openEntries holds the mutes that nobody has ended and the faults that last, by Subject.
-type openEntries map[string]Entry
-
-func (open openEntries) observe(e Entry) {
-	_, isKnown := open[e.Subject]
-	switch {
-	case e.Why == v1.WhyEnded:
-		delete(open, e.Subject)
-	case e.Kind == v1.KindMute, e.Kind == v1.KindFault && !isKnown: // a new leader may have missed a fault's beginning
-		open[e.Subject] = e
-	}
 }

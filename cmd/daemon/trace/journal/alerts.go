@@ -44,6 +44,10 @@ func (j *Journal) AddChange(destination string, audience decide.Audience, c *ale
 	e.Why = string(c.Purpose)
 	e.Destination = destination
 	e.State = c.State
+	if c.Vanished { // its title is a placeholder
+		e.Name, e.Host, e.Object = "", "", ""
+		e.Text = "no longer in SCOM"
+	}
 	isMuted := c.Outcome == alert.OutcomeMuted || c.Outcome == alert.OutcomeAwaitsFailure || c.RepeatCause.IsMute()
 	if !c.Vanished && !isMuted { // otherwise Delay does not date the change
 		e.From = c.At.Add(-c.Delay)
@@ -62,6 +66,9 @@ func (j *Journal) AddChange(destination string, audience decide.Audience, c *ale
 	case c.Outcome == alert.OutcomeParked:
 		e.Result = v1.ResultParked
 		e.Text = human.Clip(c.Detail, maxTextLength)
+	case c.Outcome == alert.OutcomeSendRequested:
+		e.Kind = v1.KindSend
+		e.By = c.ChangedBy
 	case audience != decide.Pager || !describeUnsent(&e, c, isMuted) || !j.note(&e, e.Text):
 		return
 	}
@@ -94,11 +101,18 @@ func describeUnsent(e *Entry, c *alert.Change, isMuted bool) bool {
 	e.Kind = v1.KindHeld
 	e.Why = string(alert.PurposeSummary)
 	switch {
+	case isMuted && c.IsBrief:
+		e.Result = v1.ResultUnneeded
+		e.Why = v1.WhyMute
+		e.Text = "ended within HoldSeconds"
 	case c.State >= alert.StateResolved || c.ID.IsSummary():
 		return false
 	case isMuted:
 		e.Why = v1.WhyMute
 		e.Text = "by mute " + c.Detail
+		if c.Outcome == alert.OutcomeMuted || c.RepeatCause == alert.RepeatPostponed { // it is sent at the mute's end
+			e.Until = c.LastModified.Add(c.Delay)
+		}
 	case c.Outcome != alert.OutcomeSummarised:
 		return false
 	case c.Detail == ledger.HeldByFirstAlert.ID().String():
@@ -160,9 +174,12 @@ func RequestEntry(r state.CloseRequest, result writeback.RequestResult, facts al
 		e.Kind = v1.KindState
 		e.Text = human.Join("; ", "to "+v1.StateName(r.State), e.Text)
 	}
-	if result.Outcome == writeback.RequestRejected {
+	switch result.Outcome {
+	case writeback.RequestRejected:
 		e.Result = v1.ResultParked
-	} else if result.Outcome != writeback.RequestDone {
+	case writeback.RequestSkipped:
+		e.Result = v1.ResultSkipped
+	case writeback.RequestAlreadyDone:
 		e.Result = v1.ResultUnneeded
 	}
 	return e

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"math"
 	"time"
 
 	v1 "scomconnector/api/v1"
@@ -22,6 +23,7 @@ const (
 type Faults struct {
 	journal *Journal
 	node    string
+	since   time.Time
 	tracked map[string]*trackedFault // by Entry.Subject
 }
 
@@ -32,16 +34,22 @@ type trackedFault struct {
 	settlesIn time.Duration
 }
 
-// TrackFaults continues the open faults that this node must end: its own, and on the leader also the
-// cluster's.
-func (j *Journal) TrackFaults(node string, isLeader bool, open map[string]Entry) *Faults {
-	f := &Faults{journal: j, node: node, tracked: map[string]*trackedFault{}}
-	for subject, e := range open {
-		if e.Host == node || e.Host == "" && isLeader {
-			f.tracked[subject] = &trackedFault{beginning: e, isEntered: true, settlesIn: inheritedSettleTime}
+// TrackFaults returns a Faults that knows no fault yet.
+func (j *Journal) TrackFaults(node string) *Faults {
+	return &Faults{journal: j, node: node, since: time.Now(), tracked: map[string]*trackedFault{}}
+}
+
+// Inherit continues the open faults that this node must end: its own, and on the leader also the
+// cluster's. One that the node never observes ends when the tracking began.
+func (f *Faults) Inherit(timeline *Timeline, isLeader bool) {
+	for subject, e := range timeline.openAt(math.MaxInt64) {
+		isResponsible := e.Host == f.node || e.Host == "" && isLeader
+		if e.Kind != v1.KindFault || !isResponsible || f.tracked[subject] != nil {
+			continue
 		}
+		goneAt := max(alert.MillisOf(f.since), e.At.Add(time.Millisecond)).Time()
+		f.tracked[subject] = &trackedFault{beginning: e, isEntered: true, goneAt: goneAt, settlesIn: inheritedSettleTime}
 	}
-	return f
 }
 
 // Observe compares the current faults with the entered ones.

@@ -46,15 +46,18 @@ func Open(cfg record.Config) *Journal {
 	}
 	return &Journal{
 		messages: open("messages", 128),
-		actions:  open("actions", 32),
+		actions:  open(ActionsShelf, 32),
 		alerts:   open("alerts", 96),
 		noted:    map[teamAlert]string{},
 	}
 }
 
+// ActionsShelf is the name of the shelf that a Timeline is read from.
+const ActionsShelf = "actions"
+
 // Shelves returns the journal's records by name. The caller must run them, and copy them between nodes.
 func (j *Journal) Shelves() map[string]*record.Record {
-	return map[string]*record.Record{"messages": j.messages, "actions": j.actions, "alerts": j.alerts}
+	return map[string]*record.Record{"messages": j.messages, ActionsShelf: j.actions, "alerts": j.alerts}
 }
 
 // Entry is a v1.JournalEntry in a form that is cheap to decode.
@@ -70,9 +73,9 @@ type Entry struct {
 	Severity           alert.Severity
 	State              uint8
 
-	Subject string // the ID of a mute or a fault; empty if Alert is set
+	Subject string // a mute, a fault, a term's node or a version of the settings; empty if Alert is set
 	// From and Until are as in v1.JournalEntry. For an alert, From is when SCOM changed it, by this
-	// node's clock.
+	// node's clock, and Until is the end of the mute that postpones it.
 	From, Until alert.Millis
 	Text        string
 	// Lines are the v1.JournalEntry.Details. For a close request, they name the destinations that had
@@ -156,7 +159,7 @@ func (e *Entry) shown() v1.JournalEntry {
 	shown.From = e.From.Time()
 	shown.Until = e.Until.Time()
 	if e.Kind == v1.KindMute {
-		shown.Mute = e.Subject
+		shown.Mute, _, _ = strings.Cut(e.Subject, periodSeparator)
 	}
 	if e.Lines != "" {
 		shown.Details = strings.Split(e.Lines, "\n")

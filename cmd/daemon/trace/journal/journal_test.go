@@ -150,7 +150,7 @@ func TestAFaultHasOneBeginningAndOneEndAcrossAFailover(t *testing.T) {
 				faults.Observe(time.Now(), current)
 			}
 		}
-		first := j.TrackFaults("a", true, nil)
+		first := j.TrackFaults("a")
 		observe(first, 5*time.Second, health.Fault{ID: "brief"})
 		observe(first, 55*time.Second)
 		observe(first, time.Minute, down)
@@ -158,9 +158,12 @@ func TestAFaultHasOneBeginningAndOneEndAcrossAFailover(t *testing.T) {
 		observe(first, 55*time.Second, down)
 
 		j.query(v1.JournalQuery{}, time.UTC)
-		_, open, _ := j.Actions(j.t.Context())
-		observe(j.TrackFaults("a", false, open), 5*time.Minute)
-		second := j.TrackFaults("b", true, open)
+		timeline, _ := j.Timeline(j.t.Context())
+		first = j.TrackFaults("a")
+		first.Inherit(timeline, false)
+		observe(first, 5*time.Minute)
+		second := j.TrackFaults("b")
+		second.Inherit(timeline, true)
 		observe(second, time.Minute)
 		observe(second, time.Minute, down)
 		observe(second, time.Minute)
@@ -172,10 +175,12 @@ func TestTheReportSumsEachTeam(t *testing.T) {
 	withJournal(t, func(j testJournal) {
 		tokyo := time.FixedZone("JST", 9*60*60)
 		outage := func(team string, lasts time.Duration) {
-			e := Entry{Kind: v1.KindFault, Why: v1.WhyEnded, Result: v1.ResultOutage, Destination: team, From: alert.MillisOf(time.Now())}
-			e.At, e.Until = e.From.Add(lasts), e.From.Add(lasts)
+			e := Entry{At: alert.MillisOf(time.Now()), Kind: v1.KindFault, Result: v1.ResultOutage, Destination: team, Subject: team}
+			j.Add(e)
+			e.At, e.Why = e.At.Add(lasts), v1.WhyEnded
 			j.Add(e)
 		}
+		j.Add(TermEntry(state.LeaderChange{At: time.Now(), Node: "a"}, true, time.Time{}))
 		j.page("dba", 1) // Saturday, 09:00
 		outage("", 10*time.Minute)
 		outage("web", 15*time.Minute)
@@ -203,7 +208,8 @@ func TestTheReportSumsEachTeam(t *testing.T) {
 		q := j.query(v1.JournalQuery{From: "2000-01-01", To: "2000-01-03"}, tokyo)
 		report, err := j.Report(j.t.Context(), q, map[string]v1.JournalKind{"web": v1.KindPage, "chat": v1.KindMessage})
 		want := v1.TeamReport{
-			Destination: "dba", Kind: v1.KindPage, Pages: 4, AtNight: 3, AtWeekends: 1, OutOfHours: 4, Reminders: 1, Parked: 1,
+			Destination: "dba", Kind: v1.KindPage, Pages: 4, AtNight: 3, AtWeekends: 1, OutOfHours: 4, Parked: 1,
+			Reminders: 1, RemindersOutOfHours: 1,
 			Acknowledged:     v1.ResponseTime{Alerts: 1, MedianSeconds: 4 * 60},
 			Closed:           v1.ResponseTime{Alerts: 2, MedianSeconds: 2 * 60 * 60},
 			SavedBySummaries: 3, SavedByMutes: 3, UndeliveredSeconds: 10 * 60,
@@ -219,6 +225,90 @@ func TestTheReportSumsEachTeam(t *testing.T) {
 			j.t.Errorf("got the total %+v, and the gaps %+v; want %+v, and the time before the journal", report.Total, report.Missing, want)
 		}
 	})
+}
+
+func TestTheReportFollowsResolvesRenamesAndMutes(t *testing.T) {
+	withJournal(t, func(j testJournal) {
+		remind := func(team string) { j.change(team, 1, alert.OutcomeDelivered, alert.PurposeReminder, alert.StateNew) }
+		j.page("dba", 1)
+		remind("dba")
+		synctest.Sleep(time.Hour)
+		j.Add(Entry{
+			At: alert.MillisOf(time.Now()), Kind: v1.KindClose, Result: v1.ResultParked, State: alert.StateClosed,
+			Alert: alert.ID{0xdc, 0x01, 1}, By: "Ann in PagerDuty (destination dba)",
+		})
+		synctest.Sleep(time.Hour)
+		j.Add(RenameEntry(state.ConfigVersion{Version: 2, At: time.Now()}, "dba", "sql"))
+		remind("sql") // it opens another incident
+		remind("sql")
+
+		muted := alert.Change{Outcome: alert.OutcomeMuted, At: alert.MillisOf(time.Now()), Detail: "1234abcd"}
+		for number, lasts := range []time.Duration{time.Minute, time.Minute, 24 * time.Hour} { // the last still waits
+			muted.Version, muted.Delay = alert.Version{ID: alert.ID{2, byte(number)}, LastModified: muted.At}, lasts
+			j.AddChange("sql", decide.Pager, &muted)
+		}
+		muted.Version, muted.IsBrief = alert.Version{ID: alert.ID{2, 0}, State: alert.StateClosed}, true
+		j.AddChange("sql", decide.Pager, &muted)
+		synctest.Sleep(time.Hour)
+
+		report, err := j.Report(j.t.Context(), j.query(v1.JournalQuery{Destination: "sql"}, time.UTC), nil)
+		if got := report.Total; err != nil || len(report.ByTeam) != 1 || got.Pages != 2 || got.Reminders != 2 || got.SavedByMutes != 1 {
+			j.t.Errorf("got %+v, %v; want one team with 2 pages, 2 reminders and 1 saved page", report.ByTeam, err)
+		}
+	})
+}
+
+// Node a leads from minute 10, and sends a page in minute 20. Node b leads from minute 60.
+func TestWhatTheTermsSayOfOutagesAndGaps(t *testing.T) {
+	began := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
+	minute := func(n int) time.Time { return began.Add(time.Duration(n) * time.Minute) }
+	end := func(n int, result string) []Entry {
+		e := termEnd("a", alert.MillisOf(minute(n)))
+		e.Result = result
+		return []Entry{e}
+	}
+	outage := Entry{At: alert.MillisOf(minute(50)), Kind: v1.KindFault, Result: v1.ResultOutage}
+	for name, c := range map[string]struct {
+		hasNoJournal bool
+		seenUntil    time.Time // by node b
+		more         []Entry
+		undelivered  time.Duration
+		gap          string
+	}{
+		"an orderly stop":         {more: end(40, ""), undelivered: 20 * time.Minute},
+		"a crash that b has seen": {more: end(58, resultCrashed), seenUntil: minute(59), undelivered: time.Minute, gap: "00:58 01:00"},
+		"a crash while b was off": {more: end(50, resultCrashed), undelivered: 10 * time.Minute, gap: "00:50 00:51"},
+		"a lost disk":             {gap: "00:20 01:00"},
+		"an earlier release":      {hasNoJournal: true, gap: "00:10 01:00"},
+		"two leaders":             {more: append(end(120, ""), outage), seenUntil: minute(59), undelivered: 10 * time.Minute},
+	} {
+		withJournal(t, func(j testJournal) {
+			j.query(v1.JournalQuery{}, time.UTC)
+			synctest.Sleep(10 * time.Minute)
+			j.Add(TermEntry(state.LeaderChange{At: time.Now(), Node: "a"}, !c.hasNoJournal, time.Time{}))
+			synctest.Sleep(10 * time.Minute)
+			j.page("dba", 1)
+			j.query(v1.JournalQuery{}, time.UTC)
+
+			synctest.Sleep(100 * time.Minute)
+			j.Add(TermEntry(state.LeaderChange{At: minute(60), Node: "b"}, true, c.seenUntil))
+			for _, e := range c.more {
+				j.Add(e)
+			}
+			stopped, stop := context.WithCancel(j.t.Context())
+			stop()
+			j.actions.Run(stopped)
+			q, _ := j.ParseQuery(v1.JournalQuery{}, time.Now(), Retention)
+			report, err := j.Report(j.t.Context(), q, nil)
+			gap := ""
+			for _, missing := range report.Missing {
+				gap += missing.From.Format("15:04 ") + missing.To.Format("15:04")
+			}
+			if got := time.Duration(report.Total.UndeliveredSeconds) * time.Second; err != nil || got != c.undelivered || gap != c.gap {
+				j.t.Errorf("%s: got %v without delivery, the gap %q, and %v; want %v and %q", name, got, gap, err, c.undelivered, c.gap)
+			}
+		})
+	}
 }
 
 func TestAChangeOfTheSettingsNamesTheTeamAndNoSecret(t *testing.T) {

@@ -24,6 +24,7 @@ type Query struct {
 	From, To    alert.Millis
 	Zone        *time.Location
 	Destination string
+	OutOfReach  []string // the nodes whose missing entries the caller reports
 
 	words [][]byte // in lower case
 	limit int
@@ -76,24 +77,23 @@ func (j *Journal) ParseQuery(raw v1.JournalQuery, now time.Time, defaultLength t
 
 // List returns a page of the entries that the query selects.
 func (j *Journal) List(ctx context.Context, q Query) (v1.Journal, error) {
-	actions, corrupt, err := j.actionsIn(ctx, &q)
+	timeline, err := j.Timeline(ctx)
 	if err != nil {
 		return v1.Journal{}, err
 	}
+	actions := timeline.actionsIn(&q)
 
-	page := pageBuilder{Query: q, entries: []v1.JournalEntry{}, lastAt: q.startAt}
+	page := pageBuilder{Query: q, timeline: timeline, entries: []v1.JournalEntry{}, lastAt: q.startAt, titles: map[alert.ID]title{}}
 	addActionsUntil := func(at alert.Millis) {
 		for ; len(actions) > 0 && actions[0].At <= at; actions = actions[1:] {
 			page.add(&actions[0])
 		}
 	}
-	lastGaps := map[string]alert.Millis{} // by node
-	shelves := []*record.Record{j.messages, j.alerts}
-	moreCorrupt, err := record.InOrder(ctx, shelves, q.startAt, q.To, func(stored *record.Entry, node string) bool {
+	shelves := []*record.Record{j.alerts, j.messages} // a request comes before its effect
+	corrupt, err := record.InOrder(ctx, shelves, q.startAt, q.To, func(stored *record.Entry, node string) bool {
 		addActionsUntil(stored.At)
 		e := decode(stored, node)
-		if stored.Outcome == alert.OutcomeGap && e.At.Sub(lastGaps[node]) > time.Second { // each shelf marks a crash
-			lastGaps[node] = e.At
+		if stored.Outcome == alert.OutcomeGap && stored.Detail == record.GapAfterLoss {
 			e.Kind = v1.KindGap
 			e.From = 0
 			e.Text = "Node " + node + ": " + e.Text + "."
@@ -106,7 +106,7 @@ func (j *Journal) List(ctx context.Context, q Query) (v1.Journal, error) {
 	return v1.Journal{
 		From:    q.From.Time(),
 		To:      q.To.Time(),
-		Missing: j.gapsIn(&q, corrupt+moreCorrupt),
+		Missing: j.gapsIn(&q, timeline, corrupt),
 		Entries: page.entries,
 		Next:    page.next,
 	}, err
@@ -114,20 +114,22 @@ func (j *Journal) List(ctx context.Context, q Query) (v1.Journal, error) {
 
 // actionsIn returns the actions of the query's period, oldest first. It adds the mutes and faults that
 // last into the period, and the ends of the mutes that nobody has ended early.
-func (j *Journal) actionsIn(ctx context.Context, q *Query) (actions []Entry, corrupt int, err error) {
-	before, open := openEntries{}, openEntries{}
-	corrupt, err = j.eachAction(ctx, q.To, func(e Entry) {
-		open.observe(e)
-		if e.At < q.From {
-			before.observe(e)
-		} else {
-			actions = append(actions, e)
+func (t *Timeline) actionsIn(q *Query) (actions []Entry) {
+	for _, e := range t.actions {
+		if e.At < q.From || e.At >= q.To {
+			continue
 		}
-	})
+		if e.Kind == v1.KindFailover {
+			t.describeTerm(&e)
+		}
+		actions = append(actions, e)
+	}
 
+	before, open := t.openAt(q.From), t.openAt(q.To)
 	var ongoing []Entry
 	for _, subject := range slices.Sorted(maps.Keys(before)) {
 		if e := before[subject]; e.Kind == v1.KindFault || e.Until > q.From && e.From < q.To {
+			t.rename(&e)
 			e.At = q.From
 			e.Why = v1.WhyOngoing
 			ongoing = append(ongoing, e)
@@ -135,6 +137,7 @@ func (j *Journal) actionsIn(ctx context.Context, q *Query) (actions []Entry, cor
 	}
 	for _, subject := range slices.Sorted(maps.Keys(open)) {
 		if e := open[subject]; e.Kind == v1.KindMute && q.From < e.Until && e.Until < q.To {
+			t.rename(&e)
 			e.At = e.Until
 			e.Why = v1.WhyExpired
 			e.By = ""
@@ -143,24 +146,34 @@ func (j *Journal) actionsIn(ctx context.Context, q *Query) (actions []Entry, cor
 	}
 	actions = append(ongoing, actions...)
 	slices.SortStableFunc(actions, func(a, b Entry) int { return cmp.Compare(a.At, b.At) })
-	return actions, corrupt, err
+	return actions
 }
 
 // pageBuilder collects the selected entries of one page, which must arrive in order.
 type pageBuilder struct {
 	Query
-	entries []v1.JournalEntry
-	next    string // set once the page is full, and a further entry is selected
+	timeline *Timeline
+	titles   map[alert.ID]title // of the page's alerts
+	entries  []v1.JournalEntry
+	next     string // set once the page is full, and a further entry is selected
 
 	lastAt     alert.Millis
 	sameTime   int    // the selected entries at lastAt, including those of earlier pages
 	searchable []byte // a buffer
 }
 
+type title struct{ name, host, object string }
+
 func (p *pageBuilder) add(e *Entry) {
+	p.timeline.rename(e)
+	if e.Name == "" && !e.Alert.IsZero() { // SCOM no longer had the alert
+		known := p.titles[e.Alert]
+		e.Name, e.Host, e.Object = known.name, known.host, known.object
+	}
 	if p.next != "" || e.At < p.startAt || !p.selects(e) {
 		return
 	}
+	p.titles[e.Alert] = title{name: e.Name, host: e.Host, object: e.Object}
 	if e.At != p.lastAt {
 		p.lastAt = e.At
 		p.sameTime = 0
@@ -190,7 +203,8 @@ func (p *pageBuilder) selects(e *Entry) bool {
 		p.searchable = append(appendLower(p.searchable, text), ' ')
 	}
 	if e.Kind == v1.KindMute {
-		p.searchable = append(appendLower(p.searchable, e.Subject), ' ')
+		id, _, _ := strings.Cut(e.Subject, periodSeparator)
+		p.searchable = append(appendLower(p.searchable, id), ' ')
 	}
 	if e.Alert.IsZero() {
 		p.searchable = appendLower(p.searchable, e.Lines)
@@ -234,7 +248,7 @@ func (q *Query) concerns(e *Entry) bool {
 }
 
 // gapsIn returns the parts of the query's period that this node's journal does not cover.
-func (j *Journal) gapsIn(q *Query, corruptBlocks int) []v1.JournalGap {
+func (j *Journal) gapsIn(q *Query, timeline *Timeline, corruptBlocks int) []v1.JournalGap {
 	gaps := []v1.JournalGap{}
 	since := j.messages.Since()
 	gaps = q.AppendGap(gaps, time.Time{}, since, "The journal begins at "+q.Format(since)+".")
@@ -247,10 +261,10 @@ func (j *Journal) gapsIn(q *Query, corruptBlocks int) []v1.JournalGap {
 			gaps = q.AppendGap(gaps, since, shelf.Since(), text)
 		}
 	}
-	if corruptBlocks > 0 {
+	if corruptBlocks+timeline.corrupt > 0 {
 		gaps = q.AppendGap(gaps, time.Time{}, q.To.Time(), "Damaged parts of the journal could not be read. Try another node.")
 	}
-	return gaps
+	return timeline.appendGaps(gaps, q, since)
 }
 
 // AppendGap appends the part of a gap that lies in the query's period, if there is one.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"scomconnector/cmd/daemon/trace/record"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/lists"
+	"scomconnector/poller/syncback"
 )
 
 const (
@@ -23,6 +23,10 @@ const (
 
 // Report sums the query's period. kinds has the destinations that get a row even without entries.
 func (j *Journal) Report(ctx context.Context, q Query, kinds map[string]v1.JournalKind) (v1.Report, error) {
+	timeline, err := j.Timeline(ctx)
+	if err != nil {
+		return v1.Report{}, err
+	}
 	sum := newReportSum(q)
 	for name, kind := range kinds {
 		if q.concerns(&Entry{Destination: name}) {
@@ -32,36 +36,19 @@ func (j *Journal) Report(ctx context.Context, q Query, kinds map[string]v1.Journ
 
 	corrupt, err := record.InOrder(ctx, []*record.Record{j.messages, j.alerts}, q.From, q.To.Add(followUpTime),
 		func(stored *record.Entry, node string) bool {
-			if e := decode(stored, node); e.Destination != "" && q.concerns(&e) {
+			e := decode(stored, node)
+			timeline.rename(&e)
+			if e.Destination == "" {
+				sum.observeResolve(&e, timeline)
+			} else if e.Kind != v1.KindSend && q.concerns(&e) {
 				sum.add(&e)
 			}
 			return true
 		})
-	outages, moreCorrupt, outagesErr := j.outages(ctx)
 
-	report := sum.result(outages)
-	report.Missing = j.gapsIn(&q, corrupt+moreCorrupt)
-	return report, cmp.Or(err, outagesErr)
-}
-
-// outages returns the periods without a leader, and the faults that have stopped delivery, by their beginning.
-func (j *Journal) outages(ctx context.Context) (outages []Entry, corrupt int, err error) {
-	open := openEntries{}
-	corrupt, err = j.eachAction(ctx, math.MaxInt64, func(e Entry) {
-		if e.Kind != v1.KindFailover && e.Result != v1.ResultOutage {
-			return
-		}
-		open.observe(e)
-		if e.Until != 0 {
-			outages = append(outages, e)
-		}
-	})
-	for _, e := range open {
-		e.Until = math.MaxInt64
-		outages = append(outages, e)
-	}
-	slices.SortFunc(outages, func(a, b Entry) int { return cmp.Compare(a.From, b.From) })
-	return outages, corrupt, err
+	report := sum.result(timeline)
+	report.Missing = j.gapsIn(&q, timeline, corrupt)
+	return report, err
 }
 
 // reportSum adds up entries, which must arrive in order.
@@ -77,7 +64,8 @@ type teamSum struct {
 	summaryPages           int
 	byAlert, byServer      map[string]int
 	open                   map[alert.ID]pagedAlert
-	held                   map[alert.ID]bool // true if a mute holds it, and false for a summary
+	held                   map[alert.ID]heldAlert
+	resolved               map[alert.ID]bool // open in SCOM, although the team has resolved the incident
 	toAcknowledge, toClose []int32           // in seconds
 }
 
@@ -85,6 +73,12 @@ type teamSum struct {
 type pagedAlert struct {
 	firstPageAt    alert.Millis
 	isAcknowledged bool
+}
+
+// heldAlert is an alert that was held back in the period, and has not paged since.
+type heldAlert struct {
+	isMuted bool         // otherwise a summary has it
+	dueAt   alert.Millis // when it will page after all; zero if it will not
 }
 
 func newReportSum(q Query) *reportSum {
@@ -105,7 +99,8 @@ func (sum *reportSum) newTeam(name string, kind v1.JournalKind) *teamSum {
 		byAlert:    map[string]int{},
 		byServer:   map[string]int{},
 		open:       map[alert.ID]pagedAlert{},
-		held:       map[alert.ID]bool{},
+		held:       map[alert.ID]heldAlert{},
+		resolved:   map[alert.ID]bool{},
 	}
 }
 
@@ -130,39 +125,62 @@ func (sum *reportSum) add(e *Entry) {
 	}
 	team := sum.team(e.Destination, kind)
 
-	isNews := e.isMessage() && alert.Purpose(e.Why).IsNews()
+	purpose := alert.Purpose(e.Why)
+	isReminder := purpose == alert.PurposeReminder || purpose == alert.PurposeResent
 	switch {
 	case e.Result == v1.ResultParked && isInPeriod:
 		team.Parked++
+	case e.Result == v1.ResultUnneeded:
+		delete(team.held, e.Alert)
 	case e.Result != "":
 	case e.Kind == v1.KindHeld:
 		if isInPeriod {
-			team.held[e.Alert] = e.Why == v1.WhyMute
+			team.held[e.Alert] = heldAlert{isMuted: e.Why == v1.WhyMute, dueAt: e.Until}
 		}
-	case isNews:
+	case purpose.IsNews(), isReminder && team.resolved[e.Alert]:
 		delete(team.held, e.Alert)
+		delete(team.resolved, e.Alert)
 		if isInPeriod {
 			sum.countPage(team, e)
 		}
-	default:
+	case !isReminder:
 		team.observeState(e)
-		if alert.Purpose(e.Why) == alert.PurposeReminder && isInPeriod {
-			team.Reminders++
+	case isInPeriod:
+		team.Reminders++
+		if isNight, isWeekend := sum.hoursOf(e); isNight || isWeekend {
+			team.RemindersOutOfHours++
 		}
 	}
 }
 
-func (sum *reportSum) countPage(team *teamSum, e *Entry) {
+// observeResolve notes a close request that a team's resolve has caused, and SCOM has not carried out.
+func (sum *reportSum) observeResolve(e *Entry, timeline *Timeline) {
+	if e.State < alert.StateResolved || e.Result == "" {
+		return
+	}
+	for name, team := range sum.teams {
+		comesFrom := func(rename Entry) bool { return rename.Destination == name && syncback.ComesFrom(e.By, rename.Lines) }
+		if syncback.ComesFrom(e.By, name) || slices.ContainsFunc(timeline.renames, comesFrom) {
+			team.resolved[e.Alert] = true
+		}
+	}
+}
+
+func (sum *reportSum) hoursOf(e *Entry) (isNight, isWeekend bool) {
 	at := e.At.Time().In(sum.Zone)
-	for sum.day+1 < len(sum.midnights) && !at.Before(sum.midnights[sum.day+1]) {
+	hour, day := at.Hour(), at.Weekday()
+	return hour >= v1.NightBegins || hour < v1.NightEnds, day == time.Saturday || day == time.Sunday
+}
+
+func (sum *reportSum) countPage(team *teamSum, e *Entry) {
+	for sum.day+1 < len(sum.midnights) && !e.At.Time().Before(sum.midnights[sum.day+1]) {
 		sum.day++
 	}
 	team.Pages++
 	team.PagesByDay[sum.day]++
 	team.byAlert[e.Name]++
 
-	isNight := at.Hour() >= v1.NightBegins || at.Hour() < v1.NightEnds
-	isWeekend := at.Weekday() == time.Saturday || at.Weekday() == time.Sunday
+	isNight, isWeekend := sum.hoursOf(e)
 	if isNight {
 		team.AtNight++
 	}
@@ -201,14 +219,14 @@ func (t *teamSum) observeState(e *Entry) {
 		if e.From != 0 { // SCOM does not show when an alert has vanished
 			t.toClose = append(t.toClose, took)
 		}
-	case !paged.isAcknowledged && alert.Purpose(e.Why) != alert.PurposeReminder:
+	case !paged.isAcknowledged:
 		paged.isAcknowledged = true
 		t.open[e.Alert] = paged
 		t.toAcknowledge = append(t.toAcknowledge, took)
 	}
 }
 
-func (sum *reportSum) result(outages []Entry) v1.Report {
+func (sum *reportSum) result(timeline *Timeline) v1.Report {
 	report := v1.Report{From: sum.From.Time(), To: sum.To.Time(), ByTeam: []v1.TeamReport{}}
 	report.Days = lists.Map(sum.midnights, func(t time.Time) string { return t.Add(12 * time.Hour).Format(time.DateOnly) })
 
@@ -223,35 +241,23 @@ func (sum *reportSum) result(outages []Entry) v1.Report {
 	var inTotal []string
 	for _, team := range teams {
 		team.countSaved()
-		report.ByTeam = append(report.ByTeam, team.finish(sum.undelivered(outages, team.Destination)))
+		report.ByTeam = append(report.ByTeam, team.finish(timeline.undelivered(&sum.Query, team.Destination)))
 		if team.Kind == total.Kind {
 			total.include(team)
 			inTotal = append(inTotal, team.Destination)
 		}
 	}
-	report.Total = total.finish(sum.undelivered(outages, inTotal...))
+	report.Total = total.finish(timeline.undelivered(&sum.Query, inTotal...))
 	return report
 }
 
-// undelivered returns the time of the period in which at least one of the destinations could get nothing.
-func (sum *reportSum) undelivered(outages []Entry, destinations ...string) (total time.Duration) {
-	countedUntil := sum.From
-	for _, e := range outages {
-		from, until := max(e.From, countedUntil), min(e.Until, sum.To)
-		if from < until && (e.Destination == "" || slices.Contains(destinations, e.Destination)) {
-			total += until.Sub(from)
-			countedUntil = until
-		}
-	}
-	return total
-}
-
 func (t *teamSum) countSaved() {
-	for _, isMuted := range t.held {
-		if isMuted {
-			t.SavedByMutes++
-		} else {
+	now := alert.MillisOf(time.Now())
+	for _, held := range t.held {
+		if !held.isMuted {
 			t.SavedBySummaries++
+		} else if held.dueAt < now {
+			t.SavedByMutes++
 		}
 	}
 	t.SavedBySummaries = max(t.SavedBySummaries-t.summaryPages, 0)
@@ -263,6 +269,7 @@ func (t *teamSum) include(other *teamSum) {
 	t.AtWeekends += other.AtWeekends
 	t.OutOfHours += other.OutOfHours
 	t.Reminders += other.Reminders
+	t.RemindersOutOfHours += other.RemindersOutOfHours
 	t.Parked += other.Parked
 	t.SavedBySummaries += other.SavedBySummaries
 	t.SavedByMutes += other.SavedByMutes

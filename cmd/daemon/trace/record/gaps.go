@@ -9,7 +9,7 @@ import (
 // The reasons of the gaps that a record marks.
 const (
 	gapAfterCrash = "it had not stopped in an orderly way, so its last seconds may be missing"
-	gapAfterLoss  = "it could not write all its entries"
+	GapAfterLoss  = "it could not write all its entries"
 	gapAfterReset = "it began with an empty data folder"
 )
 
@@ -44,7 +44,7 @@ func (r *Record) markLosses() {
 
 	if dropped != r.knownDropped {
 		r.knownDropped = dropped
-		r.local.add([]Entry{marker(alert.OutcomeGap, gapAfterLoss)}, 0)
+		r.local.add([]Entry{marker(alert.OutcomeGap, GapAfterLoss)}, 0)
 	}
 }
 

@@ -228,6 +228,17 @@ func (l *nodeLog) sealBeforeGap(first uint64) error {
 	return nil
 }
 
+// LastBefore returns the time of a node's last entry before a crash at about the given time, or zero.
+// It looks only at whole blocks, since a restart ends a block.
+func (r *Record) LastBefore(node string, at alert.Millis) (last alert.Millis) {
+	for _, src := range r.sources(0, at) {
+		if src.node == node && src.to <= at {
+			last = max(last, src.to)
+		}
+	}
+	return last
+}
+
 // MissingNode names a node whose entries after a given time are not available.
 type MissingNode struct {
 	Node  string

@@ -153,7 +153,7 @@ func TestOnlyACrashOrALossLeavesAGap(t *testing.T) {
 		r := Open(config(dir))
 		expect(r, "")
 		r.queueOverflow++
-		expect(r, gapAfterLoss)
+		expect(r, GapAfterLoss)
 		synctest.Sleep(time.Second)
 		expect(Open(config(dir)), gapAfterCrash)
 	})
