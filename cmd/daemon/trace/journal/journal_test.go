@@ -311,6 +311,25 @@ func TestWhatTheTermsSayOfOutagesAndGaps(t *testing.T) {
 	}
 }
 
+// The history of minutes says 00:00, but the node sent a page after that.
+func TestACrashIsListedAfterTheNodesLastEntry(t *testing.T) {
+	withJournal(t, func(j testJournal) {
+		lastLed := time.Now()
+		j.Add(TermEntry(state.LeaderChange{At: lastLed, Node: "a"}, true, time.Time{}))
+		synctest.Sleep(time.Minute)
+		j.page("dba", 1)
+		j.query(v1.JournalQuery{}, time.UTC)
+
+		synctest.Sleep(time.Hour)
+		timeline, err := j.Timeline(j.t.Context())
+		if err != nil {
+			j.t.Fatal(err)
+		}
+		j.EndCrashedTerm(timeline, "a", lastLed)
+		j.expect(v1.JournalQuery{}, "00:00 failover", "00:01 page: new dba", "00:01 failover: ended")
+	})
+}
+
 func TestAChangeOfTheSettingsNamesTheTeamAndNoSecret(t *testing.T) {
 	const old = `{"Filter": "true", "Destinations": [{"Name": "gone", "Url": "https://chat.example/hooks/SECRET1"},
 		{"Name": "dba", "RoutingKey": "plain:SECRET2", "Computers": ["sql01"]}]}`

@@ -48,9 +48,15 @@ func (j *Journal) EndCrashedTerm(t *Timeline, node string, lastLed time.Time) {
 	if len(own) == 0 || lastLed.IsZero() || own[len(own)-1].ending != nil {
 		return
 	}
-	e := termEnd(node, max(alert.MillisOf(lastLed), own[len(own)-1].from))
+	afterLastEntry := j.lastEntryBefore(node, alert.MillisOf(lastLed).Add(crashUncertainty)) + 1
+	e := termEnd(node, max(alert.MillisOf(lastLed), own[len(own)-1].from, afterLastEntry))
 	e.Result = resultCrashed
 	j.Add(e)
+}
+
+// lastEntryBefore returns the time of a node's last entry before a crash at about the given time, or zero.
+func (j *Journal) lastEntryBefore(node string, at alert.Millis) alert.Millis {
+	return max(j.messages.LastBefore(node, at), j.actions.LastBefore(node, at))
 }
 
 // term is a period in which one node led.
@@ -110,7 +116,7 @@ func (t *term) findEnd(j *Journal, next *Entry) {
 	}
 	t.lostFrom = t.from
 	if t.beginning.Result != resultUnrecorded {
-		t.lostFrom = max(t.from, j.messages.LastBefore(t.node, limit), j.actions.LastBefore(t.node, limit))
+		t.lostFrom = max(t.from, j.lastEntryBefore(t.node, limit))
 	}
 	if t.ending != nil { // the node has kept its disk
 		t.lostFrom = max(t.lostFrom, t.ending.At)
