@@ -123,7 +123,9 @@ func (*node) ListJournal(_ context.Context, q v1.JournalQuery) (v1.Journal, erro
 	return v1.Journal{Missing: []v1.JournalGap{}, Entries: []v1.JournalEntry{{Kind: v1.KindPage, Name: q.Text}}}, nil
 }
 
-func (*node) JournalResend(string, string, string) {}
+func (n *node) JournalResend(destination, by, text string) {
+	fmt.Fprintf(&n.log, "journal: %s, by %s: %s\n", destination, by, text)
+}
 
 func (*node) Report(context.Context, v1.JournalQuery) (v1.Report, error) {
 	dba := v1.TeamReport{Destination: "dba", Kind: v1.KindPage, Pages: 3, PagesByDay: []int{1, 2}}

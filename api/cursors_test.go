@@ -42,10 +42,10 @@ func (f *fakeCursors) Rewind(_ context.Context, o v1.RewindOrder, by string) (v1
 }
 
 func TestCursorsAreShownAndPutBack(t *testing.T) {
-	var log strings.Builder
-	cursors := &fakeCursors{}
+	n := &node{}
+	cursors := &n.cursors
 	h := New(Config{}, Deps{Status: healthy, Cursors: cursors, Gatherer: prometheus.NewRegistry(), HostNames: func() []string { return nil },
-		Log: hclog.New(&hclog.LoggerOptions{Output: &log})})
+		Records: n, Log: hclog.New(&hclog.LoggerOptions{Output: &n.log})})
 	ask := func(method, path, body, from string) (int, string) {
 		r := httptest.NewRequest(method, "http://localhost:8085"+path, strings.NewReader(body))
 		r.RemoteAddr = from + ":50000"
@@ -78,7 +78,9 @@ func TestCursorsAreShownAndPutBack(t *testing.T) {
 	if want := " 2026-01-01T21:04:05Z somebody on this machine"; len(cursors.asked) != 1 || cursors.asked[0] != want {
 		t.Errorf("asked for were %q, want %q alone", cursors.asked, want)
 	}
-	if want := `at least 6 alerts are sent again`; !strings.Contains(log.String(), want) {
-		t.Errorf("the audit lacks %q:\n%s", want, &log)
+	for _, want := range []string{"at least 6 alerts are sent again", "journal: default, by somebody on this machine: the changes since"} {
+		if !strings.Contains(n.log.String(), want) {
+			t.Errorf("the audit or the journal lacks %q:\n%s", want, &n.log)
+		}
 	}
 }

@@ -69,13 +69,18 @@ func scenes(t *testing.T, gone string) string {
 			Status: s.now, ReadinessProblems: func() []string { return nil }, IsLeader: func() bool { now := s.now(); return now.Leader == now.Node },
 			Gatherer: prometheus.NewRegistry(), Leadership: s, Closes: &s.closes, Parked: &s.closes, Cursors: s, Actions: trying{scene: s},
 			HostNames: func() []string { return nil }, Log: hclog.NewNullLogger(), LogLevels: quiet(t), Settings: s.settings,
-			Leader: ownLeader{}, People: nobody{},
+			Leader: ownLeader{}, People: nobody{}, Records: noJournal{},
 		}
 		h := sync.OnceValue(func() http.Handler { return http.StripPrefix("/"+name, api.New(api.Config{}, deps)) }) // most tests ask for none
 		mux.HandleFunc("/"+name+"/", func(w http.ResponseWriter, r *http.Request) { h().ServeHTTP(w, r) })
 	}
 	return srv.URL
 }
+
+// noJournal drops what is entered in the journal.
+type noJournal struct{ api.Records }
+
+func (noJournal) JournalResend(string, string, string) {}
 
 // ownLeader makes a node handle the requests for the leader itself.
 type ownLeader struct{ api.Leader }
