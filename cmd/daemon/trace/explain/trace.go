@@ -4,9 +4,10 @@
 // ParseQuery parses a typed search, and Explain returns one line for each alert and destination. A
 // line first states whether the alert was delivered (confirmation.go). A delivery is confirmed only
 // by a receipt, which is a recorded acceptance by the destination. Without one it is unconfirmed
-// if a post got no response or the record has a gap since the alert was raised, and otherwise denied. The cause
-// (causes.go) comes from a recorded entry, or from the current state and settings of a pipeline. It
-// is never a guess, and is stated before any uncertainty.
+// if a post got no response or the record has a gap since the alert was raised, and otherwise denied.
+//
+// The cause (causes.go) comes from a recorded entry, or from the current state and settings of a
+// pipeline. It is never a guess, and is stated before any uncertainty.
 package explain
 
 import (
