@@ -62,7 +62,7 @@ type JournalGap struct {
 	Text string    `json:"text"`
 }
 
-// JournalKind says what an entry of the journal is about. The values are stored.
+// JournalKind is the type of an entry of the journal. The values are stored.
 type JournalKind string
 
 // The kinds. The first three were sent to a pager, a chat or a ticket system.
@@ -131,7 +131,7 @@ type JournalEntry struct {
 	Node    string    `json:"node"`              // the node that has made the entry
 }
 
-// Label says in a few words what has happened.
+// Label names the event in a few words.
 func (e JournalEntry) Label() string {
 	label := human.Join(": ", string(e.Kind), e.Why)
 	if e.Result != "" {

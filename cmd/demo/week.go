@@ -56,7 +56,7 @@ func writePastWeek(ctx context.Context, n *node, now time.Time) {
 	stopped, stop := context.WithCancel(ctx)
 	stop()
 	for _, shelf := range written.Shelves() {
-		shelf.Run(stopped) // writes what it has, and returns
+		shelf.Run(stopped) // writes its entries, and returns
 	}
 }
 

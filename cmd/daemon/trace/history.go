@@ -72,7 +72,7 @@ func (r *Recorder) History() v1.History {
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
 	now := time.Now().UTC()
-	// The longer the history is, the more it costs to build.
+	// A long history is costly to build, so it is cached longer: a second for each hour, up to ten.
 	maxAge := min(max(now.Sub(cache.history.Since)/time.Hour, 1), 10) * time.Second
 	if last := r.history.LastSample(); last != cache.sample || now.Sub(cache.history.Time).Abs() >= maxAge {
 		cache.history = r.buildHistory(now, last.Level)

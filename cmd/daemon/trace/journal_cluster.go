@@ -14,8 +14,8 @@ import (
 )
 
 // This file enters faults, terms, changes of the settings and weekly mutes in the journal. The leader
-// takes what it can from the replicated state, so it also enters what a crash or an earlier release
-// has left out.
+// reads terms, settings and mutes from the replicated state, so it also enters those that the journal
+// has missed, for example in a crash.
 
 // observation is one second's status, for a clusterJournal.
 type observation struct {
@@ -43,7 +43,7 @@ type clusterJournal struct {
 	settings time.Time            // of the newest version that is entered
 }
 
-// journalCluster enters what the observations show, until ctx is done.
+// journalCluster turns the observations into entries, until ctx is done.
 func (r *Recorder) journalCluster(ctx context.Context) {
 	if r.Journal == nil {
 		return

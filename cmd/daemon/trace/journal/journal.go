@@ -18,12 +18,12 @@ import (
 const Retention = 400 * 24 * time.Hour
 
 // Journal holds the entries of all nodes. It is safe for concurrent use, and adding never waits for the
-// disk. A nil *Journal drops what is added.
+// disk. A nil *Journal drops all entries.
 //
 // The entries are on three shelves, each with its own limit on size, so that one kind cannot push out
 // another. Together they take at most 256 MB.
 type Journal struct {
-	messages *record.Record // what people were sent
+	messages *record.Record // pages, chat messages and tickets
 	actions  *record.Record // mutes, settings, people, failovers and faults
 	alerts   *record.Record // close requests, KindHeld and KindSeen, of which a storm has thousands
 
@@ -121,7 +121,7 @@ func (e *Entry) encode() record.Entry {
 	return stored
 }
 
-// decode is the inverse of encode. A marker of the record has no Kind.
+// decode is the inverse of encode. The record's own entries, such as the mark of a gap, get no Kind.
 func decode(stored *record.Entry, node string) Entry {
 	e := Entry{
 		At: stored.At, Destination: stored.Pipeline, By: stored.ChangedBy,

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// followUpTime is how long after the period a report looks for what became of the period's alerts.
+	// followUpTime is how long after the period a report looks for later changes of the period's alerts.
 	followUpTime = 7 * 24 * time.Hour
 	topLength    = 10
 )
