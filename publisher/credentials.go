@@ -17,6 +17,8 @@ type TestResult struct {
 	Outage         *alert.Outage // why the receiver would accept no events
 	SecretRejected bool          // the Outage is caused by a wrong secret
 	RateLimit      *alert.Outage // set if a rate limit prevented the test
+	// RejectedRecipients is as in EndpointStatus.
+	RejectedRecipients []string
 }
 
 // Test checks the address and credentials of a destination's first endpoint, without sending an
@@ -30,7 +32,7 @@ func Test(ctx context.Context, cfg Config) (TestResult, error) {
 	if err != nil {
 		return TestResult{}, err
 	}
-	defer ep.transport.CloseIdleConnections()
+	defer ep.close()
 
 	out, conclusive := ep.test(ctx, cfg, &format)
 	switch {
@@ -41,14 +43,14 @@ func Test(ctx context.Context, cfg Config) (TestResult, error) {
 	case !conclusive:
 		return TestResult{}, nil
 	case out.class == classAccepted:
-		return TestResult{Verified: true}, nil
+		return TestResult{Verified: true, RejectedRecipients: ep.rejectedRecipients()}, nil
 	}
 	return TestResult{Outage: ep.outage(out), SecretRejected: ep.rejectsSecret(out)}, nil
 }
 
 // Probe implements pipeline.Sink. Its timeout is short, because a new alert would wait for it.
 func (d *Destination) Probe(ctx context.Context) bool {
-	if !d.format.AcceptsEmpty && d.format.Probe.Body == "" {
+	if !d.format.AcceptsEmpty && d.format.Probe.Body == "" && d.endpoints[0].courier == nil {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, halfOpenTimeout)
@@ -62,6 +64,9 @@ func (d *Destination) Probe(ctx context.Context) bool {
 // test sends the test request that suits the destination's Kind. conclusive reports whether real
 // events would have the same result.
 func (ep *endpoint) test(ctx context.Context, cfg Config, format *RequestFormat) (out result, conclusive bool) {
+	if ep.courier != nil {
+		return ep.post(ctx, format, nil, nil, cfg.ResponseTimeout), true
+	}
 	if format.IsLAM || format.AcceptsEmpty {
 		out = ep.post(ctx, format, nil, nil, cfg.ResponseTimeout)
 		// A LAM may reject the empty list itself.

@@ -13,7 +13,7 @@
 // applies. result.go classifies each response, attempt.go offers a batch to the endpoints, send.go
 // waits out rate limits, overlap.go sends several requests at once, and search.go finds the events
 // at fault. strict.go has the different rules for receivers that check events against their own
-// state, and closeurl.go a webhook's address for closes.
+// state, closeurl.go a webhook's address for closes, and courier.go the link to a mail server.
 //
 // Only Moogsoft can have several endpoints: an ordered list of the LAMs of one instance. They all
 // feed the same bus, so only one is used at a time, or every event would count twice. If the

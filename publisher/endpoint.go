@@ -32,12 +32,14 @@ type endpoint struct {
 	conns             *connSet
 	transport         *Transport
 	connectTimeout    time.Duration
+	responseTimeout   time.Duration
 	configuredSecrets redact.Set
 	// sessionSecrets are the session's secrets as of its last Sign. They are kept because Classify
 	// may discard a token that the response repeats.
 	sessionSecrets []string
 	session        Session
-	isLAM          bool // see RequestFormat.IsLAM
+	courier        Courier // the session, if it does not speak HTTP
+	isLAM          bool    // see RequestFormat.IsLAM
 
 	guard        *lockout.Guard
 	destination  string // its name
@@ -81,16 +83,17 @@ func newEndpoint(cfg EndpointConfig, destCfg Config, conns *connSet) (*endpoint,
 	}
 	publicURL, _ := parseTarget(cfg.URL) // Target has already checked it
 	ep := &endpoint{
-		name:           cfg.Name,
-		user:           cfg.Username,
-		password:       cfg.Password,
-		conns:          conns,
-		progress:       composeProgress{},
-		isLAM:          destCfg.Kind.RequestFormat().IsLAM,
-		connectTimeout: destCfg.ConnectTimeout,
-		guard:          destCfg.Lockout,
-		destination:    destCfg.Name,
-		hasSecretURL:   cfg.URLSecret != "",
+		name:            cfg.Name,
+		user:            cfg.Username,
+		password:        cfg.Password,
+		conns:           conns,
+		progress:        composeProgress{},
+		isLAM:           destCfg.Kind.RequestFormat().IsLAM,
+		connectTimeout:  destCfg.ConnectTimeout,
+		responseTimeout: destCfg.ResponseTimeout,
+		guard:           destCfg.Lockout,
+		destination:     destCfg.Name,
+		hasSecretURL:    cfg.URLSecret != "",
 	}
 	if u := target.User; u != nil && ep.user == "" {
 		ep.user = u.Username()
@@ -124,11 +127,13 @@ func newEndpoint(cfg EndpointConfig, destCfg Config, conns *connSet) (*endpoint,
 		URL:          target,
 		NewTransport: func(host string) *Transport { return ep.newTransport(destCfg, host) },
 		Dial:         conns.dial,
+		TLS:          ep.transport.TLSClientConfig,
 		Secrets:      ep.configuredSecrets,
 	})
 	if err != nil {
 		return nil, err
 	}
+	ep.courier, _ = ep.session.(Courier)
 	keys := slices.Concat(ep.session.Secrets(), cfg.secretsIn(target), destCfg.SecretKeys, []string{ep.user})
 	slices.Sort(keys)
 	ep.key = strings.Join(keys, "")
@@ -204,7 +209,9 @@ func (c Config) Secrets() redact.Set {
 	// masked and the text around it is kept.
 	for _, login := range secrets.Logins {
 		if login.Password != "" {
-			secrets.Tokens = append(secrets.Tokens, base64.StdEncoding.EncodeToString([]byte(login.User+":"+login.Password)))
+			secrets.Tokens = append(secrets.Tokens,
+				base64.StdEncoding.EncodeToString([]byte(login.User+":"+login.Password)),
+				base64.StdEncoding.EncodeToString([]byte("\x00"+login.User+"\x00"+login.Password))) // SMTP's AUTH PLAIN
 		}
 	}
 	return secrets

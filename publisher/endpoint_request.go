@@ -60,6 +60,9 @@ func (ep *endpoint) postOnce(
 	if len(pick) == 1 {
 		only = &batch[pick[0]]
 	}
+	if ep.courier != nil {
+		return ep.sendByCourier(ctx, only, timeout), false
+	}
 	header, logon, out := ep.beginLogon(ctx, http.MethodPost, only, timeout)
 	if header == nil {
 		return out, false

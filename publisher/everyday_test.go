@@ -17,6 +17,7 @@ import (
 	"scomconnector/publisher/apex"
 	"scomconnector/publisher/azure"
 	"scomconnector/publisher/chat"
+	"scomconnector/publisher/email"
 	"scomconnector/publisher/normalise"
 	"scomconnector/publisher/pagerduty"
 	"scomconnector/publisher/slack"
@@ -86,7 +87,8 @@ type messageType struct {
 	composer publisher.Composer // nil: it posts the events themselves
 }
 
-// messageTypes has every type by its name, except the webhook, whose events are Moogsoft's.
+// messageTypes has every type by its name, except the webhook, whose events are Moogsoft's, and email,
+// whose events are a chat's.
 var messageTypes = func() map[string]messageType {
 	all := map[string]messageType{"slack-workflow": {shape: chat.Shape, composer: slack.Workflow}}
 	for _, typ := range types.All {
@@ -95,6 +97,7 @@ var messageTypes = func() map[string]messageType {
 		all[typ.Name] = messageType{shape: typ.Shape, composer: composer}
 	}
 	delete(all, webhook.Name)
+	delete(all, email.Type.Name)
 	return all
 }()
 

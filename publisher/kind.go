@@ -2,6 +2,7 @@ package publisher
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
 	"net/http"
 	"net/url"
@@ -30,6 +31,7 @@ type RequestFormat struct {
 	Head, Tail     string // the text before and after the events
 	HeadOpensEvent bool   // Head begins the object of the body's only event, whose own opening brace is dropped
 	MaxEvents      int    // per request; 0 means as many as fit
+	MaxInFlight    int    // overlapping requests; 0 means as many as the receiver turns out to take
 	MaxBytes       int    // limit of a body, in addition to Config's; 0 means none
 	// AcceptsEmpty is set if the receiver accepts a body without events, and keeps no trace of it.
 	// Such a body then replaces every test event.
@@ -90,6 +92,8 @@ type SessionConfig struct {
 	NewTransport func(host string) *Transport
 	// Dial connects without a proxy.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// TLS verifies the endpoint's certificate, for a connection from Dial.
+	TLS *tls.Config
 	// Secrets are the configured secrets. A Session must redact them before it shortens a server's
 	// text.
 	Secrets redact.Set

@@ -63,6 +63,10 @@ func (l logon) finish(out result, isRepeated bool) result {
 	switch {
 	case out.class == classAccepted, out.status/100 == 2: // any other status may come from a proxy or firewall
 		l.Accept()
+	case out.refusal == RefusesLogon:
+		if pause := l.Reject("SMTP", &rejectedLogon{result: out}); pause != nil {
+			return out.withPause(pause)
+		}
 	case out.rejectsLogon && !isRepeated:
 		if pause := l.RejectRequest(out.status, &rejectedLogon{result: out}); pause != nil {
 			return out.withPause(pause)

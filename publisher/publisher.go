@@ -38,6 +38,8 @@ type Config struct {
 	Paces                *retry.RateLimiters
 	// Lockout pauses the requests with a rejected password or key. It may be nil.
 	Lockout *lockout.Guard
+	// ChecksRecipients makes New begin a test of a Courier's recipients, for Status.
+	ChecksRecipients bool
 	// Dial replaces the network in tests.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
@@ -45,7 +47,7 @@ type Config struct {
 // EndpointConfig describes one address of a destination of any Kind.
 type EndpointConfig struct {
 	Name string // display name; defaults to the address
-	URL  string // http or https; credentials in the URL are used for Basic authentication, and never shown
+	URL  string // http, https, smtp or smtps; credentials in the URL are used for Basic authentication, and never shown
 	// URLSecret is the secret remainder of the address, which is never shown: a path, a query, or
 	// both. It may also be a full address that begins with URL.
 	URLSecret string
@@ -138,6 +140,9 @@ func New(cfg Config, log hclog.Logger, m *Metrics) (*Destination, error) {
 	d.stopProbes = stop
 	for _, ep := range d.endpoints {
 		d.probes.Go(func() { d.runProbes(ctx, ep) })
+		if ep.courier != nil && cfg.ChecksRecipients {
+			d.probes.Go(func() { d.checkRecipients(ctx, ep) })
+		}
 	}
 	return d, nil
 }
@@ -156,10 +161,10 @@ func claimUniqueName(used map[string]bool, name string) string {
 // Close stops the probes and closes every connection. No Publish may be running.
 func (d *Destination) Close() {
 	d.stopProbes()
-	d.conns.close()
 	for _, ep := range d.endpoints {
-		ep.transport.CloseIdleConnections()
+		ep.close()
 	}
+	d.conns.close()
 	d.probes.Wait()
 }
 

@@ -59,6 +59,8 @@ type result struct {
 	class  resultClass
 	label  outcomeLabel
 	status int // HTTP status; 0 if there was no response
+	// refusal takes the place of status at a Courier.
+	refusal RefusalScope
 	// summary and cause describe the endpoint's fault, on the assumption that it rejects
 	// everything. Both are empty if the request was accepted. See describeRejection for a single
 	// rejected event.
@@ -128,7 +130,7 @@ func (r result) pausedByServer() bool { return r.paused && r.deniesAccess() }
 // limit. A proxy's 429 to the request for a tunnel does not count.
 func (r result) rateLimited() bool {
 	limitedByReceiver := r.status == http.StatusTooManyRequests && r.label == labelBusy
-	return r.paced || limitedByReceiver
+	return r.paced || limitedByReceiver || r.refusal == LimitsRate
 }
 
 // classify interprets a complete response by the rules for a LAM. body may be truncated at
@@ -230,6 +232,8 @@ func statusText(status int) string {
 func (r result) describeRejection(receiver string) (summary string, cause alert.Cause) {
 	httpStatus := "HTTP " + statusText(r.status)
 	switch {
+	case r.refusal != 0:
+		return receiver + " " + r.summary, r.cause
 	case r.class == classTooLarge:
 		return "it is too large for " + receiver + " or for what is in front of it (" + httpStatus + ")", alert.CauseEventSize
 	case r.class == classLost:
@@ -275,5 +279,6 @@ func (r result) unconfirmed() bool {
 		return false
 	}
 	isAmbiguousStatus := r.status != 0 && r.status/100 != 4
-	return r.repeated || r.partial || r.class == classLost || r.label == labelCancelled || isAmbiguousStatus
+	mayBePartial := r.partial || r.refusal == DefersRecipients
+	return r.repeated || mayBePartial || r.class == classLost || r.label == labelCancelled || isAmbiguousStatus
 }

@@ -330,6 +330,7 @@ func (ep *endpoint) rejection(out result, acceptedBefore uint64) alert.Rejection
 	summary, cause := out.describeRejection(ep.displayName())
 	return alert.Rejection{
 		Status:        out.status,
+		IsFinal:       out.refusal == RefusesEvent,
 		ResponseText:  out.responseOrError(),
 		AcceptedCount: acceptedBefore,
 		Summary:       summary,

@@ -124,9 +124,12 @@ func (ep *endpoint) cause(c alert.Cause) alert.Cause {
 	return c.ForNonLAM()
 }
 
-// explainError returns the result for a request that failed without a response, or whose account at
+// explainError returns the result for a request that failed without an HTTP response, or whose account at
 // the proxy is paused.
 func (ep *endpoint) explainError(err error) result {
+	if refusal, ok := errors.AsType[*Refusal](err); ok {
+		return ep.explainRefusal(refusal)
+	}
 	out := explainNetworkError(err, ep.connectTimeout)
 	if ep.proxy != nil && out.cause == alert.CauseEndpointPortClosed { // only the proxy is dialled
 		out.summary = "is behind a proxy that " + out.summary

@@ -44,6 +44,8 @@ type EndpointStatus struct {
 	// ObservedWarning is the part of Warning that does not follow from the endpoint's address
 	// alone.
 	ObservedWarning string
+	// RejectedRecipients describes each recipient that a mail server leaves out, while it accepts others.
+	RejectedRecipients []string
 }
 
 // Status returns the state of the endpoints, in order of preference.
@@ -101,7 +103,9 @@ func (ep *endpoint) status(now time.Time) EndpointStatus {
 	}
 	status.LastFailed = health.failedAt
 	status.seemsRecovered = health.seemsRecovered(now)
-	status.Certificate = ep.certs.serverCert.Expiry(ep.target.Scheme == "https")
+	status.RejectedRecipients = ep.rejectedRecipients()
+	mayOfferTLS := ep.courier != nil && !health.probeSucceeded
+	status.Certificate = ep.certs.serverCert.Expiry(ep.target.Scheme == "https" || mayOfferTLS)
 	if ep.tokenServer != nil {
 		status.TokenServer = ep.tokenServer.Hostname()
 		status.TokenCertificate = ep.certs.tokenCert.Expiry(ep.tokenServer.Scheme == "https")

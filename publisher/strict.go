@@ -18,6 +18,11 @@ import (
 // accepts none, before the receiver itself is suspected.
 const minRejectedAlerts = 3
 
+// invalidEventStatuses are the statuses with which a strict receiver rejects the content of one event.
+var invalidEventStatuses = []int{
+	http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity,
+}
+
 // IsClose reports whether the event ends an alert or an alarm.
 func IsClose(e *alert.Event) bool {
 	isClosedAlert := e.State == alert.StateClosed && !e.IsLogEntry
@@ -51,8 +56,8 @@ func (a *attempt) decideStrict(ep *endpoint, i int, out result) bool {
 
 	event := &a.batch[i]
 	rejection := ep.rejection(out, ep.acceptedRequests.Load())
-	switch out.status {
-	case http.StatusNotFound, http.StatusGone:
+	switch {
+	case out.status == http.StatusNotFound, out.status == http.StatusGone:
 		if event.Precaution && out.status == http.StatusNotFound {
 			a.results[i] = alert.EventUnneeded
 			return true
@@ -62,10 +67,11 @@ func (a *attempt) decideStrict(ep *endpoint, i int, out result) bool {
 		}
 		rejection.Summary = ep.displayName() + " rejects its close (HTTP " + statusText(out.status) + ")"
 		rejection.Remedy = alert.CauseEventUnknownAlert.Remedy()
-	case http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity:
+	case slices.Contains(invalidEventStatuses, out.status), out.refusal == RefusesEvent:
 		if event.Kind == "" && !IsClose(event) && ep.countInvalidAlert(event.ID) {
 			return false
 		}
+	case out.refusal == DefersRecipients:
 	default:
 		return false
 	}

@@ -94,7 +94,7 @@ func parseTarget(s string) (*url.URL, error) {
 	if err != nil {
 		return nil, errors.New("the address is not a URL") // the error would quote credentials
 	}
-	if u.Scheme != "http" && u.Scheme != "https" {
+	if u.Scheme != "http" && u.Scheme != "https" && !IsMailAddress(u) {
 		return nil, errors.New("the address must begin with http:// or https://")
 	}
 	if u.Host == "" {

@@ -19,6 +19,7 @@ type Type struct {
 	Traits
 
 	DefaultURL string // empty if an entry needs Url
+	SendsMail  bool   // Url is a mail server's, and not a web address
 	URLLabel   string // the vendor's name for Url, if it has one
 	// Keys are the type's keys besides those that every entry has: Url, CaFile, ProxyUrl, and the
 	// keys that select what is sent.

@@ -14,6 +14,7 @@ type Key struct {
 	Form Form
 
 	MaxBytes int      // of a FormText
+	MaxItems int      // of a FormParsedList
 	Choices  []string // of a FormChoice
 	Default  string
 	// Parse returns the value to store for a FormParsed, or else the problem with the text. It also
@@ -40,17 +41,18 @@ type Form uint8
 
 // The values of Form.
 const (
-	FormText     Form = iota
-	FormName          // letters, digits and a few signs
-	FormChoice        // one of Key.Choices
-	FormParsed        // a text that Key.Parse accepts
-	FormURL           // an http or https address
-	FormPath          // of a file
-	FormFlag          // true or false
-	FormStatuses      // a list of HTTP statuses
-	FormPassword      // a secret that is used exactly as saved
-	FormToken         // a secret whose surrounding spaces are dropped
-	FormSecrets       // an object whose values are like FormPassword
+	FormText       Form = iota
+	FormName            // letters, digits and a few signs
+	FormChoice          // one of Key.Choices
+	FormParsed          // a text that Key.Parse accepts
+	FormParsedList      // a list of texts that Key.Parse accepts
+	FormURL             // an http or https address
+	FormPath            // of a file
+	FormFlag            // true or false
+	FormStatuses        // a list of HTTP statuses
+	FormPassword        // a secret that is used exactly as saved
+	FormToken           // a secret whose surrounding spaces are dropped
+	FormSecrets         // an object whose values are like FormPassword
 	// FormSecretName is a name that gives access to whoever knows it. It is like FormToken, but may
 	// also be written without plain:.
 	FormSecretName
@@ -123,6 +125,7 @@ type Value struct {
 	Text     string
 	Members  map[string]string // of a FormSecrets
 	Statuses []int
+	List     []string
 	IsSet    bool // the value is neither empty nor false
 }
 
@@ -131,6 +134,9 @@ func (e Entry) Text(k Key) string { return e.Values[k.Name].Text }
 
 // Has reports whether the key has a value that is neither empty nor false.
 func (e Entry) Has(k Key) bool { return e.Values[k.Name].IsSet }
+
+// List returns the value of a FormParsedList.
+func (e Entry) List(k Key) []string { return e.Values[k.Name].List }
 
 // Members returns the value of a FormSecrets.
 func (e Entry) Members(k Key) map[string]string { return e.Values[k.Name].Members }

@@ -300,7 +300,7 @@ func (n *EntryBuilder) NextMissingKey() (name, accepted string) {
 	case n.typ.UsualSecret == "UrlSecret" && !n.Has("Url") && !n.Has("UrlSecret"):
 		return "UrlSecret", ""
 	case n.typ.DefaultURL == "" && !n.Has(n.AddressKey):
-		return n.AddressKey, "an address that begins with http:// or https://"
+		return n.AddressKey, acceptedURLs(n.typ)
 	}
 
 	_, faults := n.Parse("")

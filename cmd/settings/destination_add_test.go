@@ -21,10 +21,11 @@ func TestEachTypeAsksForWhatItNeedsAndKeepsTheComments(t *testing.T) {
 	asks := map[string]string{
 		TypeLAM: "MoogUrl", TypeWebhook: "Url", "apex-aiops": "Url ApiKey", "pagerduty": "RoutingKey", "servicenow": "Url ApiKey",
 		"slack": "UrlSecret", "teams": "UrlSecret", "alertmanager": "Url", "azure-logs": "Url RuleId Stream ClientSecret TenantId ClientId",
-		"jira": "ApiKey", "ntfy": "Url Topic", "google-chat": "UrlSecret", "mattermost": "UrlSecret",
+		"jira": "ApiKey", "ntfy": "Url Topic", "google-chat": "UrlSecret", "mattermost": "UrlSecret", "email": "Url From To",
 	}
 	answers := map[string]string{
 		"Url": "https://new", "MoogUrl": "https://new/events", "RuleId": "dcr-" + strings.Repeat("0", 32), "Stream": "Custom-A", "TenantId": "t", "ClientId": "12",
+		"emailUrl": "smtp://new", "From": "scom@contoso.com", "To": "dba@contoso.com, web@contoso.com",
 	}
 	for _, more := range []string{"// third", "\"Destinations\": [ // third\r\n],", `"Destinations": [{"Name": "default"}, /* third */]`} {
 		for _, typ := range TypeNames() {
@@ -35,7 +36,7 @@ func TestEachTypeAsksForWhatItNeedsAndKeepsTheComments(t *testing.T) {
 				if asked = append(asked, key); n.IsSecret(key) {
 					n.SetSecret(key, "https://user@new/unseen?unseen", "file:key")
 				} else {
-					n.Set(key, cmp.Or(answers[key], "text"))
+					n.Set(key, cmp.Or(answers[typ+key], answers[key], "text"))
 				}
 			}
 			c, faults := ParseCluster("", n.Text(), Options{})

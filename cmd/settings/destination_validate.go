@@ -106,9 +106,14 @@ func (e *DestinationEntry) checkKeys(r *reader, path string) {
 
 // checkAddress checks the destination's address, and runs the checks of its type.
 func (e *DestinationEntry) checkAddress(r *reader, path string) {
-	e.Url = cmp.Or(e.Url, typeNamed(e.Type).DefaultURL)
-	if e.Url == "" && !r.hasFault(path+".Url") {
-		r.addFault(path+".Url", "an address that begins with http:// or https://", "is missing")
+	t := typeNamed(e.Type)
+	e.Url = cmp.Or(e.Url, t.DefaultURL)
+	switch {
+	case r.hasFault(path + ".Url"):
+	case e.Url == "":
+		r.addFault(path+".Url", acceptedURLs(t), "is missing")
+	case mailScheme.MatchString(e.Url) != t.SendsMail:
+		r.addFault(path+".Url", acceptedURLs(t), "does not suit the Type %s", e.Type)
 	}
 	if e.Url != "" {
 		if _, problem := parseAndCheckHost(e.Url); problem != "" {
@@ -119,6 +124,13 @@ func (e *DestinationEntry) checkAddress(r *reader, path string) {
 	if publisher.IsUnencrypted(e.Url) {
 		r.warn(path+".Url", "is not encrypted: others on the network can read alerts and credentials")
 	}
+}
+
+func acceptedURLs(t *publisher.Type) string {
+	if t.SendsMail {
+		return "an address such as smtp://relay.contoso.com:25, or smtps:// for TLS at once"
+	}
+	return "an address that begins with http:// or https://"
 }
 
 // checkSharedAddress warns if two entries would overwrite each other's fields of one alert. This is not

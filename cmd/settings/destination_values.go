@@ -21,12 +21,13 @@ type keyValue struct {
 	text     string
 	flag     bool
 	statuses []int
+	list     []string
 	secret   Secret
 	secrets  map[string]Secret
 }
 
 func (v keyValue) isSet() bool {
-	return v.text != "" || v.flag || len(v.statuses) > 0 || !v.secret.IsZero() || len(v.secrets) > 0
+	return v.text != "" || v.flag || len(v.statuses) > 0 || len(v.list) > 0 || !v.secret.IsZero() || len(v.secrets) > 0
 }
 
 // value returns the zero value for a key that the entry does not set.
@@ -54,7 +55,9 @@ func (e *DestinationEntry) typeKeys(t *publisher.Type) []key {
 		nameKey("PreviousName", &e.PreviousName),
 		destinationLinkKey("Url", &e.Url),
 		pathKey("CaFile", &e.CaFile),
-		secretLinkKey("ProxyUrl", &e.ProxyUrl),
+	}
+	if !t.SendsMail {
+		table = append(table, secretLinkKey("ProxyUrl", &e.ProxyUrl))
 	}
 	table = append(table, lists.Map(t.Keys, e.declaredKey)...)
 	if t.Reminds {
@@ -85,6 +88,10 @@ func (e *DestinationEntry) declaredKey(k publisher.Key) key {
 		return choiceKey(k.Name, &v.text, k.Choices...)
 	case publisher.FormParsed:
 		return parsedKey(k.Name, k.Accepted, &v.text, k.Parse).matching(k.Pattern)
+	case publisher.FormParsedList:
+		return listKey(k.Name, k.Accepted, &v.list, k.MaxItems, func(item *string) key {
+			return parsedKey(k.Name, k.Accepted, item, k.Parse).matching(k.Pattern)
+		})
 	case publisher.FormURL:
 		return linkKey(k.Name, &v.text)
 	case publisher.FormPath:
@@ -150,7 +157,7 @@ func (e *DestinationEntry) unresolved(stream string) publisher.Entry {
 		if !v.isSet() && v.text == "" && v.statuses == nil { // as most keys are; each status asks for the traits
 			continue
 		}
-		value := publisher.Value{Text: v.text, Statuses: v.statuses, IsSet: v.isSet()}
+		value := publisher.Value{Text: v.text, Statuses: v.statuses, List: v.list, IsSet: v.isSet()}
 		if k.Form == publisher.FormSecrets {
 			value.Members = map[string]string{}
 			for name := range v.secrets {

@@ -337,18 +337,22 @@ func secretLinkKey(name string, target *Secret) key {
 	return k
 }
 
-// destinationLinkKey is linkKey for the address of a destination. If the address has a
-// query, the fault points to UrlSecret.
+// destinationLinkKey is linkKey for the address of a destination, which may be a mail server. If the
+// address has a query, the fault points to UrlSecret.
 func destinationLinkKey(name string, p *string) key {
-	k := linkKey(name, p)
-	return parsedKey(name, k.accepted, p, func(s string) (string, string) {
+	const accepted = "an address that begins with http:// or https://, or for email smtp://"
+	return parsedKey(name, accepted, p, func(s string) (string, string) {
 		if s == "" {
 			return "", ""
 		}
-		problem := linkProblem(s)
+		problem := linkProblem(mailScheme.ReplaceAllString(s, "http://"))
 		if problem == linkHasQuery {
 			problem += ": a webhook has that part of its address in UrlSecret, which destination add takes with --secret UrlSecret"
 		}
 		return s, problem
-	}).matching(linkForm)
+	}).matching(linkForm + "|" + mailSchemeForm + ".+")
 }
+
+const mailSchemeForm = `[sS][mM][tT][pP][sS]?://`
+
+var mailScheme = regexp.MustCompile("^" + mailSchemeForm)

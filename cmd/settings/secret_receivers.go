@@ -146,7 +146,7 @@ func urlOrigin(address string) string {
 	if err != nil || u.Host == "" {
 		return ""
 	}
-	usualPort := map[string]string{"http": ":80", "https": ":443"}[u.Scheme]
+	usualPort := map[string]string{"http": ":80", "https": ":443", "smtp": ":25", "smtps": ":465"}[u.Scheme]
 	return u.Scheme + "://" + strings.TrimSuffix(strings.ToLower(u.Host), usualPort)
 }
 

@@ -68,7 +68,7 @@ func (e *DestinationEntry) syncBackKeys() []key {
 	return []key{
 		choiceListKey("SyncBack", &e.SyncBack, string(syncback.ActionClose), string(syncback.ActionAcknowledge),
 			string(syncback.ActionTicket)),
-		destinationLinkKey("ApiUrl", &e.ApiUrl),
+		linkKey("ApiUrl", &e.ApiUrl),
 	}
 }
 

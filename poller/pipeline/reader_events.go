@@ -75,8 +75,8 @@ func (r *reader) annotateEvent(event *alert.Event, row *row, requested bool) {
 	case ends && !event.IsLogEntry:
 		policy.AnnotateClose(event, row.Alert, r.knownForClose(row.ID), &r.query.times)
 	}
+	event.Requested = requested
 	if policy.WithdrawsWaiting() {
-		event.Requested = requested
 		event.Seq = r.batcher.currentSeq()
 	}
 	if r.pipeline.ranksEvents() {

@@ -251,6 +251,8 @@ func requiredProofs(rejection alert.Rejection) int {
 	switch {
 	case rejection.Unsendable:
 		return 0
+	case rejection.IsFinal:
+		return 1
 	case rejection.Unproven && !isContentRejection(rejection.Status):
 		return 5 // each rejection may have been the start of another outage
 	case rejection.Status == 0, rejection.Status == http.StatusRequestTimeout,

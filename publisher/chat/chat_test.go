@@ -159,7 +159,7 @@ func TestTheCloseOfAnAlertThatWasNeverShownTellsItsStory(t *testing.T) {
 		Name: "Offline", PrincipalName: "sql07", Severity: alert.Error, ResolutionState: alert.StateClosed, TimeAdded: time.Now(),
 	})
 	event.Precaution = true
-	if got, want := chat.PlainText(&event), "Opened and closed: Offline on sql07 (was critical)"; got != want {
+	if got, want := chat.Preview(event).Chat, "Opened and closed: Offline on sql07 (was critical)"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

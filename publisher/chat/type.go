@@ -4,7 +4,6 @@ import (
 	"net/url"
 	"strings"
 
-	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/publisher"
 )
@@ -18,24 +17,29 @@ type Service struct {
 	Kind                 *Kind
 }
 
+// Traits returns the traits of a destination that follows the rules for chats.
+func Traits(maxRequestsPerMinute int) publisher.Traits {
+	return publisher.Traits{
+		LifeCycle:            decide.LifeCycle{Audience: decide.Chat, Ends: decide.EndsExplained},
+		Shape:                Shape,
+		FirstStart:           "now",
+		MaxRequestsPerMinute: maxRequestsPerMinute,
+	}
+}
+
 // Type returns the type of destination for the service.
 func (s Service) Type() publisher.Type {
 	return publisher.Type{
-		Name:    s.Name,
-		Product: s.Product,
-		Traits: publisher.Traits{
-			LifeCycle:            decide.LifeCycle{Audience: decide.Chat, Ends: decide.EndsExplained},
-			Shape:                Shape,
-			FirstStart:           "now",
-			MaxRequestsPerMinute: s.MaxRequestsPerMinute,
-		},
+		Name:        s.Name,
+		Product:     s.Product,
+		Traits:      Traits(s.MaxRequestsPerMinute),
 		DefaultURL:  s.DefaultURL,
 		Keys:        []publisher.Key{publisher.URLSecret.Labelled(s.AddressLabel)},
 		UsualSecret: publisher.URLSecret.Name,
 		Reminds:     true,
 		Open:        func(publisher.Entry) publisher.Kind { return s.Kind },
 		Check:       s.check,
-		Preview:     func(e alert.Event) publisher.Message { return publisher.Message{Chat: PlainText(&e)} },
+		Preview:     Preview,
 	}
 }
 

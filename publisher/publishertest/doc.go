@@ -5,8 +5,8 @@
 // {"auth_token":...,"events":[...]} and records the events in order. Faults makes it fail in the
 // ways that real LAMs and their proxies have been seen to fail. With a dialect, the same Receiver
 // simulates a webhook, APEX AIOps, PagerDuty, ServiceNow, Jira Service Management, Slack, Teams,
-// Google Chat, Mattermost, ntfy, or Azure Monitor with its logon server. Alertmanager has a
-// separate simulator. Moogsoft turns a LAM's events into alerts, and serves them as the Graze API
+// Google Chat, Mattermost, ntfy, or Azure Monitor with its logon server. Alertmanager and the
+// mail server have separate simulators. Moogsoft turns a LAM's events into alerts, and serves them as the Graze API
 // does.
 //
 // The simulators are independent of the client that they test. The LAM's responses follow
@@ -71,6 +71,11 @@
 //   - webhook.go, incoming_webhook.go, slack.go and mention_parser_standard.go in
 //     mattermost/mattermost, at several commits
 //
+// The mail server:
+//   - mail-flow/message-rate-limits.md in MicrosoftDocs/OfficeDocs-Exchange
+//   - the sending limits in the service description of Exchange Online
+//   - RFC 5321, and Exchange's replies as users have quoted them
+//
 // Azure Monitor Logs:
 //   - logs-ingestion-api-overview.md in MicrosoftDocs/azure-monitor-docs
 //   - Monitor's ingestion API 2023-01-01 in Azure/azure-rest-api-specs
@@ -90,6 +95,10 @@
 //     bytes for a message.
 //   - The 60 writes a minute allow no burst, and 429 has no Retry-After.
 //   - Mentions and links also work inside code.
+//
+// The mail server:
+//   - It has the rate limit of Exchange Online, and the delays of Exchange Server.
+//   - The rate limit applies at the end of a mail.
 //
 // Mattermost:
 //   - A post has 16,383 characters, and there is no rate limit.

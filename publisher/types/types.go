@@ -6,6 +6,7 @@ import (
 	"scomconnector/publisher/alertmanager"
 	"scomconnector/publisher/apex"
 	"scomconnector/publisher/azure"
+	"scomconnector/publisher/email"
 	"scomconnector/publisher/googlechat"
 	"scomconnector/publisher/jira"
 	"scomconnector/publisher/mattermost"
@@ -33,4 +34,5 @@ var All = []*publisher.Type{
 	&ntfy.Type,
 	&googlechat.Type,
 	&mattermost.Type,
+	&email.Type,
 }

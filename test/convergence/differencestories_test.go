@@ -233,7 +233,7 @@ func TestAfterTwoLeadersAnAlertmanagerHasTheCloses(t *testing.T) {
 
 func TestARiseInSeverityIsNews(t *testing.T) {
 	severity := func(to int) func(*site, *alert) { return update(func(a *scomtest.Alert) { a.Severity = to }) }
-	for _, kind := range []*dialect{pagerDuty, serviceNow, jira, ntfy, slack, teams, googleChat, mattermost} {
+	for _, kind := range []*dialect{pagerDuty, serviceNow, jira, ntfy, slack, teams, googleChat, mattermost, email} {
 		plainStory(t, 1, kind, nil, func(s *site, to destination) {
 			warning := selectedByAll
 			warning.Severity = scomtest.Warning

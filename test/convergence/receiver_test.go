@@ -75,6 +75,7 @@ type receiver struct {
 	*dialect
 	host    string
 	server  *http.Server
+	mail    *publishertest.MailServer // listens instead of server; nil for other dialects
 	journal *journal
 	pages   *pages
 	tokens  atomic.Pointer[publishertest.OAuth] // nil: it demands none
@@ -115,7 +116,11 @@ func (s *site) newReceiver(host string, d *dialect) *receiver {
 		aliases: map[portKey]map[string]bool{},
 	}
 	r.server = &http.Server{Handler: http.HandlerFunc(r.guarded)}
-	go r.server.Serve(s.listen(host + ":80"))
+	if d == email {
+		s.serveMail(r)
+	} else {
+		go r.server.Serve(s.listen(host + ":80"))
+	}
 	return r
 }
 

@@ -127,6 +127,9 @@ func (s *site) close() {
 	}
 	for _, d := range s.versions[0].destinations {
 		d.server.Close()
+		if d.mail != nil {
+			d.mail.Close()
+		}
 	}
 	<-time.After(time.Minute) // time stops with the test, and requests that were cut off still wait for their timers
 }

@@ -24,6 +24,7 @@ func clusterFindings(s *v1.Status, in verdictInput) []finding {
 	out = append(out, rejectionFindings(s, in.View.State, in.View.Leading)...)
 	out = append(out, closeFindings(s, in)...)
 	out = append(out, etcdFindings(s, in.Cluster.Endpoints)...)
+	out = append(out, recipientFindings(in.Endpoints)...)
 	return append(out, spareFindings(s, in.Endpoints)...)
 }
 

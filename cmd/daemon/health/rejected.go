@@ -5,9 +5,11 @@ import (
 	"cmp"
 	"io"
 	"slices"
+	"strings"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
+	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/lists"
 	"scomconnector/poller/kit/wording"
@@ -127,4 +129,23 @@ func countParkedAlerts(st *state.State) int {
 		}
 	}
 	return len(ids)
+}
+
+// recipientFindings reports the destinations whose mail server leaves out some recipients.
+func recipientFindings(endpoints []Endpoint) (out []finding) {
+	const maxNamed = 3
+	for _, e := range endpoints {
+		rejected := e.RejectedRecipients
+		if len(rejected) == 0 {
+			continue
+		}
+		pipeline := settings.Destination{Name: e.Destination}.Pipeline()
+		f := minorFinding(Key{Area: AreaDestination, Cause: alert.CauseRecipientRejected, Subject: pipeline})
+		f.alsoWarning = true
+		f.server = e.Name
+		f.destination = e.Destination
+		named := strings.Join(rejected[:min(len(rejected), maxNamed)], "; ")
+		out = append(out, f.withWording(wording.Facts{Count: len(rejected), Detail: named}))
+	}
+	return out
 }

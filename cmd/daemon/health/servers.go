@@ -113,12 +113,12 @@ func nextTries(pipes []Pipeline, rejected []scom.RejectedAccount) []v1.NextTry {
 	out := []v1.NextTry{}
 	for _, p := range pipes {
 		if fault := p.Faults.Post; p.RetriesPosts() {
-			// An endpoint that returns an HTTP status already has an open port.
-			watched := fault.HTTPStatus == 0 && p.PortWatched
+			isReply := fault.HTTPStatus != 0 || strings.HasPrefix(fault.ResponseText, alert.MailReply)
+			watched := !isReply && p.PortWatched // an endpoint that replies already has an open port
 			next := v1.NextTry{What: v1.TryLAM, Name: fault.Server, Pipeline: p.Name, At: p.DestinationNextTry,
 				Try: p.DestinationTries + 1, Watched: watched, LogOn: p.DestinationLogOn,
 				Since: fault.Since, Why: fault.Summary}
-			if fault.HTTPStatus != 0 { // otherwise the text is a network error
+			if isReply { // otherwise the text is a network error
 				next.Response = fault.ResponseText
 			}
 			out = append(out, next)

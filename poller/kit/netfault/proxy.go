@@ -34,7 +34,7 @@ func UseProxy(t *http.Transport, proxy *url.URL) {
 // HostPort returns the address to dial for a URL, with the scheme's default port if the URL has
 // none.
 func HostPort(u *url.URL) string {
-	defaultPorts := map[string]string{"http": "80", "https": "443", "socks5": "1080"}
+	defaultPorts := map[string]string{"http": "80", "https": "443", "socks5": "1080", "smtp": "25", "smtps": "465"}
 	return net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), defaultPorts[u.Scheme]))
 }
 

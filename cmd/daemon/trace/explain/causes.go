@@ -309,6 +309,9 @@ func (s *alertTrace) rejectionText(e *record.Entry) string {
 	if reason, notSent := strings.CutPrefix(e.Detail, alert.NotSent); notSent && e.Status == 0 {
 		return withReason("no request could be made", reason)
 	}
+	if strings.HasPrefix(e.Detail, alert.MailReply) && e.Status == 0 {
+		return withReason(receiver+" did not take the mail", e.Detail)
+	}
 	if e.Status == 0 {
 		return withReason(receiver+" did not respond", e.Detail)
 	}

@@ -1,0 +1,152 @@
+package publisher
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+// Courier is implemented by a Session whose receiver does not speak HTTP, and so has no statuses. It
+// makes its own connections, and takes one event at a time. The rules for strict receivers apply. Its
+// own methods are safe for concurrent use. Their errors are a *Refusal, or a failure of the network.
+type Courier interface {
+	// Greet tests the connection, without credentials.
+	Greet(ctx context.Context) error
+	// Deliver sends an event. If that is nil, it takes all steps that leave no trace.
+	Deliver(ctx context.Context, event *alert.Event) error
+	// RejectedRecipients describes each recipient that the receiver has left out, while it accepts others.
+	RejectedRecipients() []string
+	// Close ends the idle connections.
+	Close()
+}
+
+// ErrUnconfirmed is wrapped in a Courier's error if the event may have arrived.
+var ErrUnconfirmed = errors.New("no confirmation")
+
+// Refusal is a negative reply to a Courier.
+type Refusal struct {
+	Scope   RefusalScope
+	Summary string // a few words that follow the destination's name
+	Cause   alert.Cause
+	Reply   string // not redacted
+}
+
+func (r *Refusal) Error() string { return r.Summary }
+
+// RefusalScope says what a receiver refuses, and for how long.
+type RefusalScope uint8
+
+// The values of RefusalScope. Zero means that there is no refusal.
+const (
+	RefusesAll       RefusalScope = iota + 1 // until somebody changes the settings or the receiver
+	RefusesLogon                             // counts towards a pause; see logon.go
+	RefusesEvent                             // a retry would not help
+	DefersAll                                // the receiver has a passing fault
+	DefersEither                             // a passing fault, or a fault of this event
+	DefersRecipients                         // some recipients have the event, and the others need a retry
+	LimitsRate
+)
+
+const (
+	// courierProbeInterval replaces a shorter ProbeInterval, because a mail server logs each connection.
+	courierProbeInterval = time.Minute
+	// courierRetryAfter is the pause after LimitsRate. A mail server counts by the minute, and names no pause.
+	courierRetryAfter = 15 * time.Second
+)
+
+// IsMailAddress reports whether the URL is that of a mail server.
+func IsMailAddress(u *url.URL) bool { return u.Scheme == "smtp" || u.Scheme == "smtps" }
+
+// sendByCourier is postOnce for an endpoint with a Courier. event may be nil.
+func (ep *endpoint) sendByCourier(ctx context.Context, event *alert.Event, timeout time.Duration) result {
+	header, logon, out := ep.beginLogon(ctx, "SMTP", nil, timeout) // the logon precedes the event, which is never its cause
+	if header == nil {
+		return out
+	}
+
+	limited, cancel := ep.withCourierTimeout(ctx, timeout)
+	defer cancel()
+	ep.turn.release()
+	err := ep.courier.Deliver(limited, event)
+	ep.turn.take()
+
+	switch {
+	case err == nil:
+		out = result{class: classAccepted, label: labelAccepted}
+	case ctx.Err() != nil:
+		out = result{label: labelCancelled, summary: "cancelled by the connector", err: ctx.Err()}
+	default:
+		out = ep.explainError(err)
+		out.err = ep.secrets().HideError(out.err)
+		if errors.Is(err, ErrUnconfirmed) {
+			out.class = classLost
+		}
+	}
+	return logon.finish(out, false)
+}
+
+// withCourierTimeout limits one call of a Courier. It allows two slow responses, because a mail server
+// may delay both its greeting and its confirmation.
+func (ep *endpoint) withCourierTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, ep.connectTimeout+2*timeout, errNoResponse)
+}
+
+// explainRefusal returns the result of a request that a Courier's receiver has refused.
+func (ep *endpoint) explainRefusal(r *Refusal) result {
+	out := result{
+		class:        classDown,
+		label:        labelServerError,
+		refusal:      r.Scope,
+		summary:      r.Summary,
+		cause:        r.Cause,
+		responseText: quoteResponse([]byte(r.Reply), false, 0, ep.configuredSecrets),
+		endpointName: ep.name,
+	}
+	switch r.Scope {
+	case RefusesAll:
+		out.label = labelRejected
+	case RefusesLogon:
+		out.label = labelAuth
+		out.rejectsLogon = true
+	case RefusesEvent:
+		out.class = classUnclear
+		out.label = labelRejected
+	case DefersEither, DefersRecipients:
+		out.class = classUnclear
+	case LimitsRate:
+		out.label = labelBusy
+		out.retryAfter = courierRetryAfter
+	case DefersAll:
+	}
+	return out
+}
+
+// rejectedRecipients returns the Courier's list without secrets, or nil if there is no Courier.
+func (ep *endpoint) rejectedRecipients() (described []string) {
+	if ep.courier == nil {
+		return nil
+	}
+	for _, text := range ep.courier.RejectedRecipients() {
+		described = append(described, quoteResponse([]byte(text), false, 0, ep.configuredSecrets))
+	}
+	return described
+}
+
+// checkRecipients lets a Courier find its rejected recipients. Otherwise the status would not show them
+// between a failover and the next event.
+func (d *Destination) checkRecipients(ctx context.Context, ep *endpoint) {
+	d.turn.take()
+	defer d.turn.release()
+	ep.post(ctx, &d.format, nil, nil, d.cfg.ResponseTimeout) // a delivery reports any other fault
+}
+
+// close ends the endpoint's idle connections.
+func (ep *endpoint) close() {
+	ep.transport.CloseIdleConnections()
+	if ep.courier != nil {
+		ep.courier.Close()
+	}
+}
