@@ -31,11 +31,12 @@ they are stored encrypted, like an ntfy topic and an address that may have a key
 
 ` + strings.Join(settings.TypeNames(), " ") + `
 
-Without --filter, a pager gets a Filter for Critical alerts outside maintenance mode. With --yes, no test message is
-posted. If a value in a list contains a comma, write the list as JSON. To keep a secret in a file, give
+Without --filter, a pager gets a Filter for Critical alerts outside maintenance mode. With --yes, no test message or
+test page is offered. If a value in a list contains a comma, write the list as JSON. To keep a secret in a file, give
 --set RoutingKey=file:NAME, and put that file next to node.json on Primary and Secondary.`,
 		Example: `  scomconnector destination add pagerduty --filter "severity == 'Error'"
   scomconnector destination add servicenow --set SyncBack=close,ticket
+  scomconnector destination add email --address smtp://relay.contoso.com --set To=dba@contoso.com,web@contoso.com
   cat slack-address | scomconnector destination add slack --name ops --set HoldSeconds=300 --yes
   scomconnector destination add webhook --address https://events.contoso.com/scom --secret Headers.X-Key=key-file --yes`,
 	}
@@ -136,6 +137,13 @@ func (a *destinationAdder) run(ctx context.Context, t terminal, n *nodeClient, t
 	}
 	if err == nil && typ == settings.TypeLAM && !n.json {
 		fmt.Fprintln(t.out, "To close alerts from Moogsoft, install the moobot (docs/moogsoft.md).")
+	}
+	if err == nil && a.entry.IsPager() && !a.entry.ShowsTests() && n.offerStep(t, testPageQuestion(name), false) {
+		page, err := doctor.NewTestPage(a.newDestination(ctx, n))
+		if err != nil {
+			return err
+		}
+		return runTestPage(ctx, t, page)
 	}
 	return err
 }
@@ -365,14 +373,11 @@ func (a *destinationAdder) offerToDisableAlarms(t terminal, n *nodeClient, name 
 // offerTestMessage offers to post a test message to a chat. It runs before the change is applied,
 // because afterwards a wrong URL would look healthy until the first alert.
 func (a *destinationAdder) offerTestMessage(ctx context.Context, t terminal, n *nodeClient, force bool) error {
-	if !n.offerStep(t, "Post a test message into the channel now?", true) {
+	if !n.offerStep(t, "Send a test message now?", true) {
 		return nil
 	}
-	local := cmp.Or(n.localNode, &settings.Node{NodeID: "an operator's machine"})
-	c, _ := a.entry.Parse(local.Dir) // the change has already been validated
-	c.Dial = envOf(ctx).Dial
-	all := c.AllDestinations()
-	if err := doctor.PostTestEvent(ctx, c, all[len(all)-1], local.NodeID); err != nil {
+	c, d, node := a.newDestination(ctx, n)
+	if err := doctor.PostTestEvent(ctx, c, d, node); err != nil {
 		fmt.Fprintf(t.err, "warning: the test message from this machine has failed: %s\n",
 			v1.OneLine(rewriteSecretAdvice(err)))
 		if force {
@@ -380,6 +385,17 @@ func (a *destinationAdder) offerTestMessage(ctx context.Context, t terminal, n *
 		}
 		return n.confirmWith(t, "Add the destination anyway? [y/N]", "y", "yes")
 	}
-	fmt.Fprintln(t.out, "The test message was accepted: check that the channel shows it.")
+	fmt.Fprintln(t.out, "The test message was accepted: check that it has arrived.")
 	return nil
+}
+
+// newDestination returns the settings with the new destination, for a test from this machine.
+func (a *destinationAdder) newDestination(
+	ctx context.Context, n *nodeClient,
+) (_ *settings.Cluster, _ settings.Destination, node string) {
+	local := cmp.Or(n.localNode, &settings.Node{NodeID: "an operator's machine"})
+	c, _ := a.entry.Parse(local.Dir) // the change has already been validated
+	c.Dial = envOf(ctx).Dial
+	all := c.AllDestinations()
+	return c, all[len(all)-1], local.NodeID
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 
 	"github.com/spf13/cobra"
 
@@ -16,18 +17,30 @@ func newDestinationTestCommand() *cobra.Command {
 machine, posts a test event, and prints each result. Run it on the Primary or the Secondary, without --url. The node
 need not be running.
 
+With --page, it asks, and then opens a real incident that says it is a test. That pages whoever is on call, whatever
+the Filter and the mutes are. The incident ends after a minute, or at Ctrl-C.
+
 Exit code: 0 if the receiver has accepted a test event, 1 if a failure prevents delivery, 3 if nothing has
 failed but no test event was posted or accepted, as at a log table or under a rate limit.`,
-		Example: `  scomconnector destination test ops`,
+		Example: `  scomconnector destination test ops
+  scomconnector destination test on-call --page`,
 	}
 	flags := cmd.Flags()
 	f := settingsPathFlags(flags)
 	asJSON := jsonFlag(flags)
+	page := flags.Bool("page", false, "open a real incident for a minute, to prove the key and the phone")
+	yes := yesFlag(flags)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		opt := doctor.Options{Version: version, ClusterFile: f.cluster} // without --config, the settings in use
 		f.applyDefaults(cmd.Context())
 		opt.NodeFile = f.node
 		opt.Dial = envOf(cmd.Context()).Dial
+		switch {
+		case *page && *asJSON:
+			return usageError{errors.New("--page prints no JSON: its exit code has the result")}
+		case *page:
+			return confirmAndPage(cmd.Context(), terminalOf(cmd), opt, args[0], *yes)
+		}
 		return probeDestination(cmd.Context(), terminalOf(cmd), opt, args[0], *asJSON)
 	}
 	return cmd

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -375,4 +376,29 @@ func TestPeopleAreToldThatSCOMCannotBeRead_Slow(t *testing.T) {
 		v.pass(time.Minute)
 		v.sees("the outage", map[string]string{"pagerduty": "resolved", "servicenow": "closed", "slack": "New Closed", "teams": "New Closed"}[name])
 	})
+}
+
+func TestATestPageOpensAnIncidentForAMinute(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	t.Parallel()
+	for name, life := range map[string]string{
+		"pagerduty": "triggered, resolved", "jira": "open, closed", "servicenow": "open, closed",
+		"ntfy": "priority-5, priority-5 priority-2", "tickets": "1:open, 2:close",
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRecipe(t, printedRecipe(t, name), site{}, func(v *vendorSite) {
+				v.writeFile("node.json", v.nodeText("primary"))
+				command := "destination test " + name + " --page --config " + v.writeFile("shared.json", v.clusterText())
+				v.runsWith("n\n", command, 1, "really pages")
+				v.sees("the refusal", "")
+
+				open, ended, _ := strings.Cut(life, ", ")
+				var running sync.WaitGroup
+				running.Go(func() { v.runsWith("y\n", command, 0, "has ended") })
+				v.sees("20 s", open)
+				running.Wait()
+				v.sees("the command", ended)
+			})
+		})
+	}
 }

@@ -353,12 +353,15 @@ func (r *Runner) newDestinationTest(d settings.Destination, cfg publisher.Config
 }
 
 // remainingTestHint tells the operator how to test a destination that a request without events could
-// not verify. Some destinations can only be tested with a real alert. A pager may accept a test
+// not verify. Some destinations can only be tested with a real incident. A pager may accept a test
 // event even with a wrong key, and shows it to nobody. A webhook with the setting CloseUrl gets no
 // test events at its main URL. A destination that stores alerts in a table accepts no test events.
 func remainingTestHint(d settings.Destination) string {
-	if d.LifeCycle().TestEventsInOutage() || d.HasCloseURL() || d.IsCreateOnly() || !d.AcceptsSelfEvents() {
+	if !d.AcceptsSelfEvents() {
 		return "only a real alert shows whether it works: scomconnector send ID --destination " + d.Name
+	}
+	if d.LifeCycle().TestEventsInOutage() || d.HasCloseURL() || d.IsCreateOnly() {
+		return "only a real incident shows whether it works: scomconnector destination test " + d.Name + " --page opens one"
 	}
 	return "only a test message shows whether it works: scomconnector destination test " + d.Name + " posts one"
 }

@@ -165,7 +165,7 @@ func TestANewGroupIsTested(t *testing.T) {
 }
 
 func TestAnUnprovenDestinationIsToldWhichTestRemains(t *testing.T) {
-	const testMessage, realAlert = "destination test new posts one", "send ID --destination new"
+	const testMessage, testPage = "destination test new posts one", "destination test new --page opens one"
 	const key = "simulatedRoutingKey0123456789abc"
 	for typ, c := range map[string]struct {
 		keys     string
@@ -174,7 +174,7 @@ func TestAnUnprovenDestinationIsToldWhichTestRemains(t *testing.T) {
 	}{
 		"webhook": {want: testMessage, receiver: func() *publishertest.Receiver { return publishertest.NewWebhook(publishertest.Webhook{}) }},
 		"pagerduty": {
-			keys: `"RoutingKey": "plain:` + key + `",`, want: realAlert,
+			keys: `"RoutingKey": "plain:` + key + `",`, want: testPage,
 			receiver: func() *publishertest.Receiver { return publishertest.NewPagerDuty(key).Receiver },
 		},
 	} {

@@ -15,9 +15,11 @@ import (
 	"syscall"
 	"time"
 
+	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/lockout"
 	"scomconnector/poller/kit/netfault"
 	"scomconnector/publisher"
+	"scomconnector/publisher/email"
 )
 
 // stepTimeout limits one network step, such as name resolution, connecting or the TLS handshake.
@@ -54,7 +56,7 @@ func (p *reportPart) checkConnection(ctx context.Context, r route) bool {
 	}
 	defer conn.Close()
 
-	if r.target.Scheme != "https" {
+	if r.target.Scheme == "http" {
 		p.add("tls", warned("the address begins with http://, so "+r.plainHTTPRisk,
 			p.schemeRemedy(r.target, "https")))
 		return true
@@ -161,7 +163,6 @@ func (p *reportPart) evaluateProxyError(r route, err error) finding {
 // checkHandshake performs the TLS handshake on conn, and reports whether the check did not fail.
 // The finding describes the server's certificate even if it is rejected.
 func (p *reportPart) checkHandshake(ctx context.Context, conn net.Conn, r route) bool {
-	defer setDeadline(ctx, conn)()
 	conf := r.tls.Clone()
 	conf.ServerName = r.target.Hostname()
 	var chain []*x509.Certificate
@@ -175,17 +176,39 @@ func (p *reportPart) checkHandshake(ctx context.Context, conn net.Conn, r route)
 	}
 
 	start := time.Now()
-	err := netfault.Handshake(ctx, conn, conf)
+	err := handshake(ctx, conn, r.target, conf)
+	if errors.Is(err, email.ErrNoTLS) {
+		p.add("tls", passed("%v, so mails are sent unencrypted, and no password is sent", err))
+		return true
+	}
+	if refusal, is := errors.AsType[*publisher.Refusal](err); is {
+		p.add("tls", failed("it "+refusal.Summary+": "+human.Clip(refusal.Reply, 200), refusal.Cause.Remedy()))
+		return false
+	}
 	if verifyErr, is := errors.AsType[*tls.CertificateVerificationError](err); is {
 		chain = verifyErr.UnverifiedCertificates
 	}
 
 	f := evaluateChain(p.kind, chain, err, r.unverifiedReason, time.Now())
-	if err != nil && p.kind != "peer" {
+	if err != nil && p.kind != "peer" && !publisher.IsMailAddress(r.target) {
 		f = p.refineHandshakeFinding(ctx, r, f, err)
 	}
 	p.addTimed("tls", f, start)
 	return f.result != ResultFail
+}
+
+// greetingTimeout replaces stepTimeout for a mail server, which may delay its greeting to deter spam.
+const greetingTimeout = 30 * time.Second
+
+func handshake(ctx context.Context, conn net.Conn, target *url.URL, conf *tls.Config) error {
+	if !publisher.IsMailAddress(target) {
+		defer setDeadline(ctx, conn)()
+		return netfault.Handshake(ctx, conn, conf)
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, greetingTimeout,
+		errors.New("the mail server sends no greeting: if the port begins with TLS, use smtps://"))
+	defer cancel()
+	return email.Handshake(ctx, conn, target, conf)
 }
 
 // refineHandshakeFinding improves the finding about a failed handshake. It may connect to the

@@ -202,8 +202,8 @@ func TestATestOfAWebhookSaysWhatTheReceiverGets(t *testing.T) {
 		path     string // the start of the only request's path; empty: there is no request
 	}{
 		{result: ResultOK, says: "can only create makes a new alert", path: "/new"},
-		{closeURL: "none", result: ResultNotTried, says: "scomconnector send ID --destination hook"},
-		{closeURL: server.URL + "/close/{key}", result: ResultOK, says: "Only a real alert tests Url", path: "/close/scomconnector::"},
+		{closeURL: "none", result: ResultNotTried, says: "--page"},
+		{closeURL: server.URL + "/close/{key}", result: ResultOK, says: "--page` tests Url", path: "/close/scomconnector::"},
 		{closeURL: server.URL + "/strict/{key}", result: ResultNotTried, says: "HTTP 404", path: "/strict/scomconnector::"},
 		{closeURL: server.URL + "/close/{ticket}", result: ResultNotTried, says: "its field ticket"},
 	} {

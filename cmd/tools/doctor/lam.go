@@ -147,7 +147,8 @@ func (p *reportPart) checkLAMLogOn(ctx context.Context, cfg publisher.Config) {
 	}
 	p.reportProgress("log-on")
 	start := time.Now()
-	p.addTimed("log-on", testCredentials(ctx, cfg), start)
+	logOn, _ := testCredentials(ctx, cfg)
+	p.addTimed("log-on", logOn, start)
 }
 
 // proxyOf returns the URL of the endpoint's proxy, or nil if the endpoint is reached directly.
@@ -253,6 +254,9 @@ func evaluateDelivery(delivery alert.Delivery) finding {
 		return passed("it accepted a test event")
 	case alert.EventRejected:
 		rejection := delivery.Rejections[0]
+		if rejection.Status == 0 {
+			return failed(human.Join(": ", rejection.Summary, rejection.ResponseText), rejection.Remedy)
+		}
 		return failed(fmt.Sprintf("it rejected a test event (HTTP %d): %s", rejection.Status, rejection.ResponseText),
 			"check the token (AuthTokenCode), MoogUrl, and the LAM's log")
 	}

@@ -22,16 +22,13 @@ func RunDestination(ctx context.Context, opt Options, name string) (Report, erro
 	opt.ProbeEvent = true
 	run := &checkRun{opt: opt, lockout: &lockout.Guard{StopAtFirstRejection: true}}
 	checked := run.loadSettings()
+	if err := run.checkNodeSends(); err != nil {
+		return Report{}, err
+	}
 
 	report := Report{Version: opt.Version, Time: time.Now().UTC()}
 	if run.node != nil {
 		report.Node = run.node.NodeID
-		if run.node.Role == cluster.Witness {
-			return Report{}, errors.New(run.noClusterReason + ": run this on the Primary or the Secondary")
-		}
-		if notice, retired := run.node.Retired(); retired { // a retired node's passwords may be outdated
-			return Report{}, errors.New(notice.Text + ". Action: " + notice.Remedy)
-		}
 	}
 	if run.node == nil || run.cluster == nil {
 		report.summarise([]*reportPart{run.settingsPart(checked)})
@@ -44,6 +41,38 @@ func RunDestination(ctx context.Context, opt Options, name string) (Report, erro
 	}
 	report.summarise(run.checkOneDestination(ctx, checked, d))
 	return report, nil
+}
+
+// LoadTestPage returns a TestPage for a destination in the node's settings. It has the errors of
+// RunDestination.
+func LoadTestPage(opt Options, name string) (*TestPage, error) {
+	run := &checkRun{opt: opt}
+	run.loadSettings()
+	if err := run.checkNodeSends(); err != nil {
+		return nil, err
+	}
+	if run.node == nil || run.cluster == nil {
+		return nil, errors.New("the settings cannot be used: the command shows why without --page")
+	}
+	d, err := run.cluster.DestinationNamed(name)
+	if err != nil {
+		return nil, err
+	}
+	return NewTestPage(run.cluster, d, run.node.NodeID)
+}
+
+// checkNodeSends returns an error if the node is a witness or retired.
+func (run *checkRun) checkNodeSends() error {
+	if run.node == nil {
+		return nil
+	}
+	if run.node.Role == cluster.Witness {
+		return errors.New(run.noClusterReason + ": run this on the Primary or the Secondary")
+	}
+	if notice, retired := run.node.Retired(); retired { // a retired node's passwords may be outdated
+		return errors.New(notice.Text + ". Action: " + notice.Remedy)
+	}
+	return nil
 }
 
 // checkOneDestination checks dest. It omits the findings about the settings, which are mostly about
