@@ -59,7 +59,7 @@ bench:
 # The figures of docs/performance.md. `make BenchmarkSteady` runs a single benchmark, also one that is not listed here,
 # such as BenchmarkFirstAlertAfterALoss, the time from the loss of the leader to the next page.
 figures: BenchmarkIdle BenchmarkSteady BenchmarkLoadOnSCOM BenchmarkOpenAlerts BenchmarkTwoMillionChanges BenchmarkCommandsAndPages \
-	BenchmarkOpenList BenchmarkJournal BenchmarkStorm bench BenchmarkLeaderLost BenchmarkEtcdLeaderKilled
+	BenchmarkOpenList BenchmarkJournal BenchmarkStorm BenchmarkMail bench BenchmarkLeaderLost BenchmarkEtcdLeaderKilled
 figures-syncback:
 	SCOMCONNECTOR_REAL=1 SCOMCONNECTOR_FULL=1 go test ./test/simulated -run '^TestSyncBackOnALargeAccount' -count 1 -v
 

@@ -139,13 +139,18 @@ type alertSender interface {
 // stormNode is a real node with a new cluster's timing, and a simulated SCOM.
 type stormNode struct{ *rig.Testbed }
 
-// startStormNode returns once the node has polled a few times; pagingNode says why.
 func startStormNode(b *testing.B, pager *slowPager, summariseAfter int) *stormNode {
-	entry := fmt.Sprintf(`{"Name": "pagerduty", "Type": "pagerduty", "Url": %q, "RoutingKey": "plain:%s",
-		"MaxRequestsPerMinute": %d, "SummariseAfter": %d}`, pager.url, routingKey, pager.limit, summariseAfter)
+	return startNodeWith(b, "pagerduty", fmt.Sprintf(`"Type": "pagerduty", "Url": %q, "RoutingKey": "plain:%s",
+		"MaxRequestsPerMinute": %d, "SummariseAfter": %d`, pager.url, routingKey, pager.limit, summariseAfter))
+}
+
+// startNodeWith starts a node with one more destination. It returns once the node has polled a few
+// times; pagingNode says why.
+func startNodeWith(b *testing.B, name, keys string) *stormNode {
+	entry := fmt.Sprintf(`{"Name": %q, %s}`, name, keys)
 	p := rig.NewTestbed(b, rig.TestbedOptions{NodeSettings: rig.DefaultTiming, ClusterSettings: `"Destinations": [` + entry + "],"})
 	p.Procs[0].Start()
-	awaitPagerPolls(b, p)
+	awaitPolls(b, p, name)
 	return &stormNode{Testbed: p}
 }
 
@@ -297,9 +302,9 @@ func (p *slowPager) report(b *testing.B) {
 	b.ReportMetric(0, "ns/op")
 }
 
-func awaitPagerPolls(b *testing.B, p *rig.Testbed) {
-	rig.Await(b, "the pager has had four polls", time.Minute, func() bool {
+func awaitPolls(b *testing.B, p *rig.Testbed, destination string) {
+	rig.Await(b, "the destination has had four polls", time.Minute, func() bool {
 		s, err := p.Procs[0].Status()
-		return err == nil && slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Destination() == "pagerduty" && p.Flow.Polls.Count >= 4 })
+		return err == nil && slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Destination() == destination && p.Flow.Polls.Count >= 4 })
 	})
 }
