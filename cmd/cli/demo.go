@@ -36,9 +36,9 @@ func newDemoCommand() *cobra.Command {
 		Use:   "demo",
 		Short: "try it out: three nodes with a simulated SCOM, Moogsoft, pager and chat",
 		Long: `Runs a cluster of three nodes (Primary, Secondary, witness) on this machine, and prints the address of
-its pages. A simulated SCOM keeps raising and closing alerts. Moogsoft and Slack receive all of them, and PagerDuty
-and ServiceNow only errors. These are simulated too. A second address shows what people would see in Moogsoft,
-PagerDuty and Slack. Close an alert there, and SCOM and the others follow. The nodes' files are in a temporary folder
+its pages. A simulated SCOM keeps raising and closing alerts. Moogsoft and Slack receive all of them, and PagerDuty,
+ServiceNow and a mailbox only errors. These are simulated too. A second address shows what people would see there.
+Close an alert in Moogsoft or PagerDuty, and SCOM and the others follow. The nodes' files are in a temporary folder
 that is removed at the end. Ctrl-C stops the demo.`,
 		Example: `  scomconnector demo --storm 20000
   scomconnector demo --fault lam
@@ -71,7 +71,7 @@ that is removed at the end. Ctrl-C stops the demo.`,
 			return nil
 		})
 	flags.Func("storm",
-		"`N` also raise N alerts at once, and show how fast they are delivered; PagerDuty and Slack do not get them",
+		"`N` also raise N alerts at once, and show how fast they are delivered; PagerDuty, Slack and the mailbox do not get them",
 		func(s string) (err error) {
 			opts.Storm, err = strconv.Atoi(s)
 			if err != nil || opts.Storm < 0 || opts.Storm > maxStorm {

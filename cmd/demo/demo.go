@@ -47,7 +47,7 @@ func Run(ctx context.Context, to io.Writer, isTerminal bool, opts Options) (err 
 	if opts.Azure {
 		destinations = append(destinations, (*environment).startAzureWorkspace)
 	}
-	destinations = append(destinations, (*environment).startPagerDuty, (*environment).startSlack)
+	destinations = append(destinations, (*environment).startPagerDuty, (*environment).startSlack, (*environment).startMail)
 	env, err := newEnvironment(dir, cmp.Or(opts.Listen, netip.MustParseAddrPort("127.0.0.1:8085")), destinations...)
 	if err != nil {
 		return err

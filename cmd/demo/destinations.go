@@ -56,6 +56,18 @@ func (s *environment) startSlack(_ string, ip netip.Addr) (string, error) {
       %s}`, ln.Addr(), s.chat.URL(), siteSelectionKeys()), nil
 }
 
+// startMail is the destination for a mailbox, which gets only errors.
+func (s *environment) startMail(_ string, ip netip.Addr) (string, error) {
+	ln, err := listenOrFreePort(ip, 0)
+	if err != nil {
+		return "", err
+	}
+	s.mail = publishertest.NewMailServer(publishertest.MailSetup{})
+	s.mail.Serve(ln)
+	return fmt.Sprintf(`{"Name": "mail", "Type": "email", "Url": "smtp://%s", "From": "SCOM <scom@contoso.com>",
+      "To": ["operators@contoso.com"], "Filter": "severity == 'Error'", %s}`, ln.Addr(), siteSelectionKeys()), nil
+}
+
 // siteSelectionKeys returns the keys of a destination's entry that select the alerts of the demo
 // site's servers, including alerts raised while the nodes start. They exclude the servers of
 // --storm, whose alerts would keep a pager busy for hours.

@@ -25,10 +25,11 @@ import (
 type environment struct {
 	group          *scomtest.Group // the simulated SCOM management group
 	console        *scomtest.Console
-	lam            *publishertest.Receiver  // Moogsoft's receiver of events
-	pager          *publishertest.PagerDuty // nil before startPagerDuty
-	chat           *publishertest.Slack     // nil before startSlack
-	otherReceivers []receiver               // the destinations besides Moogsoft
+	lam            *publishertest.Receiver   // Moogsoft's receiver of events
+	pager          *publishertest.PagerDuty  // nil before startPagerDuty
+	chat           *publishertest.Slack      // nil before startSlack
+	mail           *publishertest.MailServer // nil before startMail
+	otherReceivers []receiver                // the destinations besides Moogsoft
 	nodes          []*node
 
 	page         *receiving.Page // shows what the destinations have received; nil before createPage
@@ -135,6 +136,9 @@ func (s *environment) Close() {
 	s.lam.Close()
 	if s.pageListener != nil {
 		s.pageListener.Close()
+	}
+	if s.mail != nil {
+		s.mail.Close()
 	}
 	for _, r := range s.otherReceivers {
 		r.Close()

@@ -17,6 +17,7 @@ func (s *environment) createPage() {
 		LAM:   s.lam,
 		Pager: s.pager,
 		Chat:  s.chat,
+		Mail:  s.mail,
 		Node:  s.nodes[0].url,
 	})
 }

@@ -39,7 +39,7 @@ func (s *environment) runScenario(ctx context.Context, out *screen, opts Options
 	out.printLine("That is the Primary, which is the leader. The other nodes are at\n%s (Secondary) and %s (witness).",
 		s.nodes[1].url, s.nodes[2].url)
 	out.printLine(
-		"\nOpen %s to see what Moogsoft, PagerDuty and Slack show.\n"+
+		"\nOpen %s to see what Moogsoft, PagerDuty, Slack and a mailbox show.\n"+
 			"Close an alert there, or acknowledge it under \"Details and actions\".",
 		s.pageURL())
 

@@ -1,5 +1,5 @@
 // Package receiving serves the demo's web page, which shows what people would see in the simulated
-// Moogsoft, PagerDuty and Slack. Only package demo uses it. Read receiving.go first.
+// Moogsoft, PagerDuty, Slack and mailbox. Only package demo uses it. Read receiving.go first.
 //
 // The page shows only what the simulators have received, and never changes SCOM itself. When a
 // visitor closes an alert, the close reaches SCOM as it does in production: Moogsoft sends a close
@@ -30,6 +30,7 @@ type Options struct {
 	LAM   *publishertest.Receiver
 	Pager *publishertest.PagerDuty
 	Chat  *publishertest.Slack
+	Mail  *publishertest.MailServer
 	Node  string // URL of a node, for close requests and for a link to its pages
 }
 
@@ -41,6 +42,7 @@ type Page struct {
 	scom     *scomtest.Group
 	pager    pager
 	slack    *slackChannel
+	mail     *publishertest.MailServer
 	nodeURL  string
 	template *template.Template
 }
@@ -52,6 +54,7 @@ func New(o Options) *Page {
 		scom:     o.SCOM,
 		pager:    pager{account: o.Pager},
 		slack:    newSlackChannel(o.Chat),
+		mail:     o.Mail,
 		nodeURL:  o.Node,
 		template: template.Must(template.ParseFS(assets, "page.html")),
 	}
@@ -59,6 +62,7 @@ func New(o Options) *Page {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", p.servePage)
 	mux.HandleFunc("GET "+ConsolePath+"/{$}", p.servePage)
+	mux.HandleFunc("GET /mail", p.serveMail)
 	mux.Handle("GET /page.css", serveAsset("page.css", "text/css"))
 	mux.Handle("GET /page.js", serveAsset("page.js", "text/javascript"))
 	mux.HandleFunc("POST /moogsoft/close", p.closeInMoogsoft)
@@ -84,6 +88,7 @@ type pageData struct {
 	Moogsoft  entryList
 	PagerDuty entryList
 	Slack     []message
+	Mails     []publishertest.Mail
 }
 
 func (p *Page) servePage(w http.ResponseWriter, r *http.Request) {
@@ -97,6 +102,7 @@ func (p *Page) render(w http.ResponseWriter, status int, alertID, problem string
 		Moogsoft:  p.Moogsoft.list(),
 		PagerDuty: p.pager.list(),
 		Slack:     p.slack.newestFirst(),
+		Mails:     p.newestMails(),
 	}
 	if id, err := alert.ParseID(alertID); err == nil {
 		v.Followed = p.detailOf(id.String())

@@ -42,6 +42,7 @@ func newScene(t *testing.T) *scene {
 	s.Options = Options{
 		SCOM: scomtest.New(scomtest.Options{}), LAM: publishertest.New(publishertest.Options{}),
 		Pager: publishertest.NewPagerDuty(routingKey), Chat: publishertest.NewSlack(), Node: node.URL,
+		Mail: publishertest.NewMailServer(publishertest.MailSetup{}),
 	}
 	s.Page = New(s.Options)
 	return s
