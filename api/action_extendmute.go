@@ -44,7 +44,7 @@ func (s *server) extendMute(r *http.Request, by string, f formValues) (writeResu
 	if err != nil {
 		return failed, err
 	}
-	if err := checkMuteScope(r.Context(), mute.MuteSelection); err != nil {
+	if err := checkMuteScope(r.Context(), v1.MuteOrder{MuteSelection: mute.MuteSelection}); err != nil {
 		return failed, err
 	}
 	until, err := extendedEnd(mute, f)

@@ -17,7 +17,7 @@ import (
 	"scomconnector/poller/kit/lists"
 )
 
-// muteAction is the full mute form. Its URL may fill in the fields host, alert and object.
+// muteAction is the full mute form. Its URL may fill in the fields host, group, alert and object.
 var muteAction = operatorAction{
 	title:      "New mute",
 	button:     "Mute",
@@ -34,12 +34,12 @@ var previewMuteAction = operatorAction{
 	leaderPath: "/act/preview-mute",
 	do: func(s *server, r *http.Request, _ string, f formValues) (writeResult, error) {
 		result := writeResult{auditText: "preview of a mute; nothing was changed"}
-		if f["host"]+f["alert"]+f["object"]+f[previewField] == "" {
+		if f["host"]+f["group"]+f["alert"]+f["object"]+f[previewField] == "" {
 			return result, nil
 		}
 		order, notes, err := s.typedMuteOrder(r.Context(), f)
 		if err == nil {
-			err = checkMuteScope(r.Context(), order.MuteSelection)
+			err = checkMuteScope(r.Context(), order)
 		}
 		if err != nil {
 			return result, err
@@ -56,6 +56,7 @@ const (
 	maxMuteAlert   = 768
 	maxMuteObject  = 1024
 	maxMuteComment = 256
+	maxMuteGroup   = 256
 )
 
 // muteEndsItself is the next step after a mute was set or extended.
@@ -127,10 +128,11 @@ func muteChoices(view page.Frame, f formValues) []page.Choice {
 		{
 			Name:      "host",
 			Label:     "Hosts",
-			Hint:      "Such as `web01` or `web*`, one on each line, or a table from Excel. Empty means every host.",
+			Hint:      "Such as `web01` or `web*`, one on each line, or a table from Excel. Without hosts or a group, every host is meant.",
 			Selected:  f["host"],
 			Multiline: true,
 		},
+		{Name: "group", Label: "And the computers of this SCOM group", Selected: f["group"], MaxLength: maxMuteGroup, Verbatim: true},
 		{Name: "alert", Label: "Only this alert (its whole name)", Selected: f["alert"], MaxLength: maxMuteAlert, Verbatim: true},
 		{Name: "object", Label: "Only this object, such as C:", Selected: f["object"], MaxLength: maxMuteObject, Verbatim: true},
 		{Name: "from", Label: "From (empty means now)", Selected: f["from"], IsTime: true},
@@ -150,6 +152,7 @@ func muteChoices(view page.Frame, f formValues) []page.Choice {
 func (s *server) typedMuteOrder(ctx context.Context, f formValues) (order v1.MuteOrder, notes []string, err error) {
 	order = v1.MuteOrder{
 		MuteSelection: v1.MuteSelection{Alert: strings.TrimSpace(f["alert"]), Object: strings.TrimSpace(f["object"])},
+		Group:         strings.TrimSpace(f["group"]),
 		Comment:       f["comment"],
 		AtEnd:         v1.AtEnd(cmp.Or(f["end"], string(v1.AtEndAll))),
 	}

@@ -123,13 +123,14 @@ func (s *server) personWith(hash string) caller {
 
 // checkMuteScope returns an error if the caller may not mute the selection. The mute token may use no
 // wildcard at all, because even *.contoso.com can silence a whole site.
-func checkMuteScope(ctx context.Context, selection v1.MuteSelection) error {
+func checkMuteScope(ctx context.Context, order v1.MuteOrder) error {
 	if callerOf(ctx).may(rightMute) {
 		return nil
 	}
-	hosts := selection.HostNames()
+	hosts := order.HostNames()
 	hasWildcard := slices.ContainsFunc(hosts, func(host string) bool { return strings.Contains(host, "*") })
-	if len(hosts) == 0 || hasWildcard || selection.All || selection.Alarms {
+	namesServers := len(hosts) > 0 || order.Group != ""
+	if !namesServers || hasWildcard || order.All || order.Alarms {
 		return errMuteTokenScope
 	}
 	return nil

@@ -42,7 +42,7 @@ func (s *server) mutes(w http.ResponseWriter, _ *http.Request) {
 
 func (s *server) addMute(r *http.Request, by string, o v1.MuteOrder) (writeResult, error) {
 	failed := writeResult{auditText: "mute " + requestedSelection(o)}
-	if err := checkMuteScope(r.Context(), o.MuteSelection); err != nil {
+	if err := checkMuteScope(r.Context(), o); err != nil {
 		return failed, err
 	}
 	mute, err := s.deps.Actions.Mute(r.Context(), o, by)
@@ -67,7 +67,7 @@ func (s *server) addMute(r *http.Request, by string, o v1.MuteOrder) (writeResul
 
 func (s *server) previewMute(r *http.Request, _ string, o v1.MuteOrder) (writeResult, error) {
 	auditText := "preview of a mute of " + requestedSelection(o) + "; nothing was changed"
-	if err := checkMuteScope(r.Context(), o.MuteSelection); err != nil {
+	if err := checkMuteScope(r.Context(), o); err != nil {
 		return writeResult{auditText: auditText}, err
 	}
 	preview, err := s.deps.Actions.PreviewMute(r.Context(), o)
@@ -84,6 +84,9 @@ func (s *server) listComputers(r *http.Request, _ string) (writeResult, error) {
 
 // requestedSelection describes the selection of an unvalidated request for the audit log.
 func requestedSelection(o v1.MuteOrder) string {
+	if o.Group != "" {
+		return fmt.Sprintf("the group %q", human.Clip(o.Group, 200))
+	}
 	if o.MuteSelection == (v1.MuteSelection{}) {
 		return "nothing"
 	}

@@ -105,7 +105,7 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	writeOnLeader(http.MethodPost, "/api/v1/simulate", slowRepeatable, s.simulate)
 	writeOnLeader(http.MethodPost, alertsPath+"/send-open", slow, withJSONBody(s.sendOpen)) // a repeat could page twice
 	writeOnLeader(http.MethodPost, "/api/v1/try", slowRepeatable, withJSONBody(s.try))
-	writeOnLeader(http.MethodPost, "/api/v1/mutes", muteRoute, withJSONBody(s.addMute))
+	writeOnLeader(http.MethodPost, "/api/v1/mutes", slowMuteRoute, withJSONBody(s.addMute))
 	writeOnLeader(http.MethodPost, "/api/v1/mutes/preview", slowMuteRoute, withJSONBody(s.previewMute))
 	writeOnLeader(http.MethodPost, "/api/v1/mutes/computers", slowMuteRoute, s.listComputers)
 

@@ -121,6 +121,8 @@ type Mute struct {
 	Schedule string    `json:"schedule,omitempty"` // set for a window, such as "Mon-Fri 08:00-18:00 Europe/Berlin"
 	By       string    `json:"by,omitempty"`       // who set the mute
 	Comment  string    `json:"comment,omitempty"`  // the operator's note
+	// NextException is the next day, in its zone, on which a window does not begin.
+	NextException Date `json:"nextException,omitempty"`
 	// HeldBack counts the open alerts that will be sent when the mute ends, including alerts whose
 	// reminder the mute postpones. An alert under several mutes counts for the mute that ends last.
 	// HeldBack is nil if the leader has not reported a count.
@@ -128,6 +130,26 @@ type Mute struct {
 	// Warning is set only in the response that changes the mute, for example if a node has not
 	// received that change. It is not a slice, because a Mute must stay comparable.
 	Warning string `json:"warning,omitempty"`
+}
+
+// Date is a day such as "2027-03-26", or empty.
+type Date string
+
+// DateOf returns the day of t. It is empty for the zero time.
+func DateOf(t time.Time) Date {
+	if t.IsZero() {
+		return ""
+	}
+	return Date(t.Format(time.DateOnly))
+}
+
+// InWords returns a text such as "Fri 26 March 2027", in which a swapped day and month would show.
+func (d Date) InWords() string {
+	t, err := time.Parse(time.DateOnly, string(d))
+	if err != nil {
+		return ""
+	}
+	return t.Format("Mon 2 January 2006")
 }
 
 // MuteList lists the mutes that have not ended, active mutes first.
@@ -144,6 +166,8 @@ type ComputerList struct {
 // MuteOrder is a request to create a mute. Either Until or Seconds must be set.
 type MuteOrder struct {
 	MuteSelection
+	// Group adds the computers that this SCOM group has now to the hosts.
+	Group   string    `json:"group,omitempty"`
 	Comment string    `json:"comment,omitempty"`
 	From    time.Time `json:"from,omitzero"` // zero means now, by the leader's clock
 	Until   time.Time `json:"until,omitzero"`

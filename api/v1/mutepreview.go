@@ -15,6 +15,8 @@ type MutePreview struct {
 	Open   int         `json:"open"`   // the open alerts that match
 	Closed int         `json:"closed"` // the matching alerts that were closed within the last day
 	Alerts []MuteMatch `json:"alerts"` // a sample of Open and Closed: open alerts first, then the newest
+	// Group is set if the order has one.
+	Group *MuteGroup `json:"group,omitempty"`
 	// Unread is the reason why SCOM's alerts could not be read completely. If it is set, more
 	// alerts may match.
 	Unread string `json:"unread,omitempty"`
@@ -33,6 +35,18 @@ type MutePreview struct {
 	// Objects suggests objects that the user may have meant, the most similar first. It is set only
 	// if no alert matches the mute's object.
 	Objects []string `json:"objects,omitempty"`
+}
+
+// MuteGroup is a SCOM group with the computers that it has now.
+type MuteGroup struct {
+	Name      string   `json:"name"`
+	Computers []string `json:"computers"`
+}
+
+// Count returns a sentence that counts the computers.
+func (g MuteGroup) Count() string {
+	return fmt.Sprintf("The group %q has %s. The mute does not follow later changes of the group.",
+		g.Name, human.Count(len(g.Computers), "computer", "computers"))
 }
 
 // MuteMatch is an alert that a mute selects.

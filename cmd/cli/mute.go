@@ -26,15 +26,17 @@ pager skips those that are Scheduled in SCOM. An alert that was sent before is s
 fails again, that is held back too. With --at-end monitors, a rule that failed during the mute pages only at its next
 failure.
 
-An alert must match each of --host, --alert, --object and --destination that is given. The command shows the open and
-recent alerts that match, and asks for confirmation. With both --yes and --json, it does not read those alerts. It works
-through any Primary or Secondary.
+An alert must match each of --host, --alert, --object and --destination that is given. --group adds hosts. The command
+shows the open and recent alerts that match, and asks for confirmation. With both --yes and --json, it does not read
+those alerts. It works through any Primary or Secondary.
 
-With the mute token in --token-file, a mute needs --host, and can have neither * nor --alarms.
+With the mute token in --token-file, a mute needs --host or --group, and can have neither * nor --alarms.
 
-A mute lasts at most 30 days. For one that returns each week, use MuteWindows in the settings.`,
+A mute can begin up to a year ahead, and lasts at most 30 days. For one that returns each week, use MuteWindows in the
+settings.`,
 		Example: `  scomconnector mute --host web01 --for 8h --comment "disk swap"
   scomconnector mute --host '@servers.csv' --for 4h --at-end monitors --comment "patching"
+  scomconnector mute --group "Patch wave 1" --from 22:00 --for 4h --at-end monitors
   scomconnector mute --host sql07 --object "Orders (SALES)" --for 2d
   scomconnector mute --alert "Logical Disk Free Space is low" --destination pager --until 07:00
   scomconnector mute --alarms --from 22:00 --until 02:00 --comment "patching SCOM"`,
@@ -85,7 +87,7 @@ func newMuteRemoveCommand() *cobra.Command {
 // muteFlags holds the flags of the mute command, not yet parsed.
 type muteFlags struct {
 	hosts                      hostsFlag
-	column                     singleValueFlag
+	group, column              singleValueFlag
 	alert, object, destination singleValueFlag
 	all, alarms                bool
 	length, from, until        singleValueFlag // --for, --from and --until
@@ -98,6 +100,8 @@ func (f *muteFlags) define(flags *pflag.FlagSet) {
 		"`HOST` a server, as in Computers: a name without a domain matches in any domain, and * replaces any part. "+
 			"Repeat it for up to 1,000 servers, or give @FILE: a list, or a CSV with headings. "+
 			"In PowerShell, quote '@FILE'")
+	flags.Var(&f.group, "group",
+		"`GROUP` a SCOM group's name or id: the computers that it has now, also if the mute begins later")
 	flags.Var(&f.column, "column", "`HEADING` the column of @FILE that has the servers; by default, the one whose servers SCOM lists")
 	flags.Var(&f.alert, "alert", "`NAME` the alert's whole name, in any letter case")
 	flags.Var(&f.object, "object",
@@ -125,14 +129,14 @@ func (f *muteFlags) request(now time.Time) (request v1.MuteOrder, err error) {
 		All:         f.all,
 		Alarms:      f.alarms,
 	}
-	request = v1.MuteOrder{MuteSelection: selection, Comment: f.comment}
+	request = v1.MuteOrder{MuteSelection: selection, Group: string(f.group), Comment: f.comment}
 	length := string(f.length)
 	from := string(f.from)
 	until := string(f.until)
 	switch {
-	case len(f.hosts) == 0 && selection == v1.MuteSelection{}:
+	case len(f.hosts) == 0 && f.group == "" && selection == v1.MuteSelection{}:
 		return request, errors.New(
-			"mute needs --host, --alert, --object, --destination, --alarms or --all; mute list shows the mutes")
+			"mute needs --host, --group, --alert, --object, --destination, --alarms or --all; mute list shows the mutes")
 	case length == "" && until == "":
 		return request, errors.New("mute needs --for or --until, such as --for 8h")
 	case length != "" && until != "":
@@ -236,6 +240,10 @@ func printMutePreview(w io.Writer, preview v1.MutePreview, now time.Time) {
 	fmt.Fprintf(w, "This mutes %s.\nIt lasts %s (%s).\n", m.MuteSelection, mutePeriod(m), muteLength(m))
 	if !m.Active { // --from 22:00 means tomorrow once it is 22:01
 		fmt.Fprintf(w, "It begins in %s. Until then it mutes nothing.\n", human.Duration(m.From.Sub(now)))
+	}
+	if group := preview.Group; group != nil {
+		fmt.Fprintln(w, human.Wrap(group.Count(), 0, helpWidth))
+		fmt.Fprintln(w, " ", human.Wrap(v1.OneLine(strings.Join(group.Computers, " ")), 2, helpWidth))
 	}
 	for _, effect := range preview.Effects() {
 		fmt.Fprintln(w, human.Wrap(effect, 0, helpWidth))

@@ -45,7 +45,7 @@ func listMutes(ctx context.Context, t terminal, n *nodeClient, _ string) error {
 			held = human.Number(*m.HeldBack)
 		}
 		if m.Schedule != "" {
-			by = "the settings: " + m.Schedule
+			by = human.Join(", next exception ", "the settings: "+m.Schedule, string(m.NextException))
 		}
 		printRow(table, m.ID, m.String(), begins, formatMuteTime(m.Until), string(cmp.Or(m.AtEnd, v1.AtEndAll)), held, by,
 			m.Comment)

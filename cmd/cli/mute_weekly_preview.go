@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
@@ -48,6 +50,12 @@ func printPeriods(w io.Writer, plan settings.MutePlan) {
 	fmt.Fprintf(w, "%s %s, each week in the zone %s:\n", subject, v1.MuteSelection(plan.MuteSelection), plan.TimeZone)
 	for _, period := range plan.Periods() {
 		fmt.Fprintf(w, "  %s\n", period)
+	}
+	for _, window := range plan.Windows {
+		if len(window.Except) > 0 {
+			next := cmp.Or(v1.DateOf(window.Week.NextException(time.Now())).InWords(), "none, because all have passed or fall on other days")
+			fmt.Fprintf(w, "Next exception to %s %s: %s.\n", window.Days, window.Hours, next)
+		}
 	}
 }
 

@@ -31,6 +31,10 @@ func TestAWindowIsRefusedWithItsCause(t *testing.T) {
 		times + `, "Destination": "pager"`:       `"pager" is not a destination of alerts: choose default`,
 		times + `, "Destination": "my pager"`:    "cannot be used as a name",
 
+		times + host + `, "Except": ["12-25", "05-01", "26.03.2027"]`: "",
+		times + host + `, "Except": ["01.05.2027"]`:                   "5 January or 1 May",
+		times + host + `, "Except": ["25-12", "01-05"]`:               `"01-05" is ambiguous`,
+
 		`"Days": "Mo-Fr", "Hours": "08:00-18:00", "TimeZone": "UTC"` + host:                   `"Mo-Fr" is not a day of the week`,
 		`"Days": "", "Hours": "08:00-18:00", "TimeZone": "UTC"` + host:                        "is empty",
 		`"Days": "Mon", "Hours": "8-18", "TimeZone": "UTC"` + host:                            "24-hour clock",
@@ -99,7 +103,7 @@ func TestAWindowThatProbablyMeansSomethingElseGetsAWarning(t *testing.T) {
 
 		{window(day, `"Alarms": true`+monitors), "mutes only alarms"},
 		{window(day, `"Destination": "default"`+monitors), "only to pagers: default gets all open alerts"},
-		{window(day, `"Destination": "pagerduty"`+monitors), ""},
+		{window(day, `"Destination": "pagerduty", "Except": ["12-25"]`+monitors), ""},
 		{window(day, host+monitors), ""},
 	} {
 		got := windowWarnings(parseWithPager(t, `"MuteWindows": [`+c.windows+`]`))
@@ -181,6 +185,23 @@ func TestTheManualsWindowsMuteThePagerAtTheRightTimes(t *testing.T) {
 			if !w.MatchesEveryAlert() || w.Destination != "pagerduty" || w.EndsWithMonitors() != c.endsWithMonitors {
 				t.Errorf("%s: got %+v", c.heading, w)
 			}
+		}
+	}
+}
+
+func TestOfficeHoursAtAPagerNeedHolidays(t *testing.T) {
+	for window, want := range map[string]bool{
+		`"Days": "Mon-Fri", "Hours": "08:00-18:00", "Destination": "pagerduty"`:                      true,
+		`"Days": "Sun-Thu", "Hours": "08:00-18:00", "All": true`:                                     true,
+		`"Days": "Mon-Fri", "Hours": "08:00-18:00", "Destination": "pagerduty", "Except": ["12-25"]`: false,
+		`"Days": "Mon-Fri", "Hours": "08:00-18:00", "Destination": "pagerduty", "Host": "lab*"`:      false,
+		`"Days": "Mon-Fri", "Hours": "08:00-18:00", "Destination": "default"`:                        false,
+		`"Days": "Mon-Fri", "Hours": "16:00-08:00", "Destination": "pagerduty"`:                      false,
+		`"Days": "Sat,Sun", "Hours": "08:00-18:00", "Destination": "pagerduty"`:                      false,
+	} {
+		c := parseWithPager(t, `"MuteWindows": [{"TimeZone": "UTC", `+window+`}]`)
+		if got := strings.Contains(fmt.Sprint(c.Warnings.Strings()), "holidays"); got != want {
+			t.Errorf("%s: got the warnings %q", window, c.Warnings.Strings())
 		}
 	}
 }

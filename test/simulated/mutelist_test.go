@@ -165,3 +165,51 @@ func TestAPreviewCountsOnlyTheAlertsOfTheMutedDestination(t *testing.T) {
 		}
 	})
 }
+
+func TestAGroupsComputersAreMutedAsTheyAreNow(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	atTerminal(t, site{nodes: 2, settings: quick}, func(w *world) {
+		for _, name := range []string{"Wave1", "Wave2", "Empty"} {
+			w.group.SetMembers(name, nil)
+		}
+		w.group.SetComputers("web01.contoso.com", "web02.contoso.com", "sql07.contoso.com")
+		w.group.SetGroupComputers("Wave1", "web01.contoso.com", "web02.contoso.com")
+		w.startNodes()
+
+		w.runs("mute --for 1h --yes --group wvae1", 1, `"Wave1", "Wave2"`)
+		w.runs("mute --for 1h --yes --group Empty --alert Disk", 1, "has no computers")
+		w.runs("mute --for 1h --yes --group wave1", 0, "has 2 computers", "web01.contoso.com web02.contoso.com")
+		w.group.SetGroupComputers("Wave1", "sql07.contoso.com")
+		muted := w.group.Raise(disk("web02.contoso.com"))
+		w.awaitSentToLAM(w.group.Raise(disk("sql07.contoso.com")))
+		w.assertNotSent(muted)
+
+		_, result := w.submitAct("secondary", "/act/mute", url.Values{"group": {"Wave1"}, "author": {"on call"}, "from": {"2000-12-01T22:00"}})
+		w.textHas(result, "has 1 computer", "sql07.contoso.com", "planned from 2000-12-01")
+		w.runs("mute list", 0, "group wave1")
+	})
+}
+
+func TestAWindowLetsThePagerRingOnAHoliday(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	atTerminal(t, site{settings: quick}, func(w *world) { // it is Saturday, 1 January 2000
+		w.keygen("primary")
+		w.startNodes()
+		pager := w.addPagerDuty("127.0.4.1", "")
+		const window = `"MuteWindows": [{"Days": "Sat", "Hours": "00:00-18:00", "TimeZone": "UTC", "Destination": "pagerduty", "Except": ["01-08"]}],`
+		edited := w.writeFile("edited.json", w.runs("config show", 0), `"ScomServers"`, window+`"ScomServers"`)
+		w.runs("config apply --yes "+edited, 0, "Sat 8 January 2000")
+		w.textHas(w.get("primary", "/mutes"), "Next exception: Sat 8 January 2000")
+		id := w.group.Raise(diskFull)
+		w.expectIncidents(pager, id)
+
+		w.change("primary", `"01-08"`, `"2000-01-01"`)
+		w.expectIncidents(pager, id, "triggered")
+		w.runs("status", 0, "!Except")
+		w.stop("primary")
+		w.pass(24 * time.Hour)
+		w.start("primary")
+		w.pass(time.Minute)
+		w.textHas(fmt.Sprint(w.status("primary").Warnings), "MuteWindows[0].Except")
+	})
+}

@@ -14,6 +14,7 @@ func (in *Snapshot) warnings() []string {
 	out := append([]string{}, in.Node.Warnings.Strings()...)
 	if in.Settings != nil {
 		out = append(out, in.Settings.Warnings.Definite().Strings()...)
+		out = append(out, in.Settings.OutdatedExceptions(time.Now())...)
 	}
 
 	// The settings' own warnings already cover problems such as http://.

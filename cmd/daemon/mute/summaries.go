@@ -32,6 +32,9 @@ func (l *List) Summaries(now time.Time, heldBack map[string]int) []v1.Mute {
 		if r.AtEnd == settings.AtEndMonitors {
 			m.AtEnd = v1.AtEndMonitors
 		}
+		if r.week != nil {
+			m.NextException = v1.DateOf(r.week.NextException(now))
+		}
 		if heldBack != nil {
 			m.HeldBack = new(heldBack[r.ID])
 		}

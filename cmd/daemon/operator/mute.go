@@ -31,6 +31,9 @@ const (
 func (a *Actions) Mute(ctx context.Context, o v1.MuteOrder, by string) (v1.Mute, error) {
 	id := cmp.Or(api.RequestID(ctx), newID())
 	by = a.muteAuthor(ctx, by)
+	if _, err := a.resolveGroup(ctx, &o); err != nil {
+		return v1.Mute{}, err
+	}
 	return a.changeMute(ctx, stillSends, func(now time.Time) (v1.Mute, error) {
 		return a.addMute(ctx, id[:min(len(id), muteIDLength)], o, by, now)
 	})

@@ -37,6 +37,10 @@ func (a *Actions) PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePrevi
 	if err := a.checkMayMute(ctx); err != nil {
 		return v1.MutePreview{}, err
 	}
+	group, err := a.resolveGroup(ctx, &o)
+	if err != nil {
+		return v1.MutePreview{}, err
+	}
 	now := muteClock()
 	m, err := a.plannedMute(o, now)
 	if err == nil {
@@ -47,7 +51,9 @@ func (a *Actions) PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePrevi
 	}
 	ctx, cancel := context.WithTimeout(ctx, previewReadTimeout)
 	defer cancel()
-	return *a.runPreview(ctx, apiMute(m, now), now), nil
+	preview := a.runPreview(ctx, apiMute(m, now), now)
+	preview.Group = group
+	return *preview, nil
 }
 
 // Computers implements api.Actions.

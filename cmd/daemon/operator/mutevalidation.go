@@ -113,7 +113,7 @@ func checkMuteSelection(s settings.MuteSelection, cfg *settings.Cluster) error {
 	switch {
 	case !s.MutesAlerts() && !s.Alarms:
 		return invalidMuteError(
-			"it selects nothing: give a host, an alert's name or an object; scomconnector mute also has --destination, --alarms and --all")
+			"it selects nothing: give a host, a group, an alert's name or an object; scomconnector mute also has --destination, --alarms and --all")
 	case s.All && narrowed:
 		return invalidMuteError("--all means every alert, so it cannot be combined with a host, an alert's name or an object")
 	case matchesAllImplicitly && s.Destination == "":

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"scomconnector/poller/kit/typedtime"
 )
 
 // Window is a range of hours that recurs on some days of the week. Hours that pass midnight belong
@@ -17,6 +19,8 @@ type Window struct {
 	Days  Days
 	Hours Hours
 	Zone  *time.Location
+	// Except has the days on which the hours do not begin. It must leave some.
+	Except []typedtime.Day
 
 	joined Days // the days whose hours last a minute longer; see JoinTo
 }
@@ -92,11 +96,12 @@ func (w *Window) dateOf(t time.Time) time.Time {
 // continuesPreviousDay reports whether the date's hours follow those of the day before without a
 // gap, so that both belong to one period.
 func (w *Window) continuesPreviousDay(date time.Time) bool {
-	return w.Days[date.Weekday()] && w.lastsWholeDay(date.AddDate(0, 0, -1).Weekday()) && !w.IsWholeWeek()
+	dayBefore := date.AddDate(0, 0, -1)
+	return w.lastsWholeDay(dayBefore.Weekday()) && w.hasHoursOn(dayBefore) && w.hasHoursOn(date) && !w.IsWholeWeek()
 }
 
 func (w *Window) beginsOn(date time.Time) bool {
-	return w.Days[date.Weekday()] && !w.continuesPreviousDay(date)
+	return w.hasHoursOn(date) && !w.continuesPreviousDay(date)
 }
 
 // periodOn returns the period that begins on the date.
