@@ -128,7 +128,7 @@ func muteChoices(view page.Frame, f formValues) []page.Choice {
 		{
 			Name:      "host",
 			Label:     "Hosts",
-			Hint:      "Such as `web01` or `web*`, one on each line, or a table from Excel. Without hosts or a group, every host is meant.",
+			Hint:      "Such as `web01` or `web*`, one on each line, or a table from Excel. No hosts and no group mean all.",
 			Selected:  f["host"],
 			Multiline: true,
 		},

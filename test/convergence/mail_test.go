@@ -1,10 +1,10 @@
 package convergence
 
 import (
+	"bytes"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"sync"
 
 	"scomconnector/publisher/publishertest"
@@ -30,10 +30,13 @@ func (s *site) serveMail(r *receiver) {
 	var stored sync.Map
 	r.mail = publishertest.NewMailServer(publishertest.MailSetup{MailReply: func(m publishertest.Mail) string {
 		id := m.Header.Get("Message-ID")
+		body, _ := json.Marshal(m.Text) // a string has no error
 		if _, isRepeated := stored.Load(id); isRepeated {
+			events, _ := r.decode(body) // it was stored before
+			r.change(func() { r.ignore(events[0]) })
 			return publishertest.MailAccepted
 		}
-		reply, isStored := r.takeMail(m)
+		reply, isStored := r.takeMail(body)
 		if isStored {
 			stored.Store(id, true)
 		}
@@ -42,16 +45,15 @@ func (s *site) serveMail(r *receiver) {
 	r.mail.Serve(s.listen(r.host + ":80"))
 }
 
-func (r *receiver) takeMail(m publishertest.Mail) (reply string, isStored bool) {
+func (r *receiver) takeMail(body []byte) (reply string, isStored bool) {
 	defer func() {
 		if failure := recover(); failure != nil && failure != any(http.ErrAbortHandler) {
 			panic(failure)
 		}
 	}()
 
-	body, _ := json.Marshal(m.Text) // a string has no error
 	response := httptest.NewRecorder()
-	r.ServeHTTP(response, httptest.NewRequest(http.MethodPost, "/events", strings.NewReader(string(body))))
+	r.ServeHTTP(response, httptest.NewRequest(http.MethodPost, "/events", bytes.NewReader(body)))
 	switch {
 	case response.Code == http.StatusTooManyRequests:
 		return publishertest.MailRateLimited, false

@@ -124,6 +124,7 @@ func (s *site) kill(n *node) {
 	n.process.stop()
 	n.process = nil
 	s.note("", "%s crashes", n.id)
+	s.crashes.add(0)
 }
 
 // leader is a node that leads by its own word, and its status; nil if there is none.

@@ -102,6 +102,7 @@ type receiver struct {
 	denials      map[string][]int            // by key: accepted, at each wrong 404 to its close. Only different values are kept
 	names        map[string]string           // of SCOM's alerts, by key
 	stored       map[string][]event          // by key, in order of arrival
+	ignored      []event                     // accepted, but not stored, because they repeat another or change nothing
 	arrivals     []event                     // of all keys, in order
 	open         map[string]bool             // by key
 	aliases      map[portKey]map[string]bool // see applyToAlias
@@ -218,6 +219,8 @@ func (r *receiver) answer(method string, target *url.URL, body []byte) (status i
 	for _, e := range events {
 		if e.alias == "" || r.applyToAlias(e) {
 			r.store(e)
+		} else {
+			r.ignore(e)
 		}
 	}
 	if r.accepted++; r.dialect == alertmanager {
@@ -244,6 +247,12 @@ func (r *receiver) noteDenial(target *url.URL, body []byte) {
 // windowDrops leaves out resolves: an incident that stays open for lack of one is a stated limit. r.mu is held.
 func (r *receiver) windowDrops(e event) bool {
 	return r.inWindow && !e.closes && !e.needsOpen && !r.open[e.key]
+}
+
+// ignore notes the arrival of an event that has no effect. r.mu is held.
+func (r *receiver) ignore(e event) {
+	e.at = time.Now()
+	r.ignored = append(r.ignored, e)
 }
 
 func (r *receiver) store(e event) {

@@ -56,6 +56,7 @@ type site struct {
 	// olderCopy is when a pair ran without the list of alerts that its other node had sent. The reconcile after the merge finds their closes.
 	olderCopy  spans
 	nodeFaults spans
+	crashes    spans // also those that belong to no fault of the history
 	restarts   spans // when other settings or a rewind may have restarted the pipelines
 	split      spans // when both nodes of a pair may have led
 

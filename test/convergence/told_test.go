@@ -60,6 +60,9 @@ func (s *site) compareWithJournal(r *receiver, destinations []destination, entri
 		if len(received) == 0 { // the chat of a history of storms has titles, and no keys
 			received = r.arrivalsNamed(e.Name)
 		}
+		r.change(func() {
+			received = append(received, lists.Filter(r.ignored, func(got event) bool { return got.key == key })...)
+		})
 		hasArrived := slices.ContainsFunc(received, func(got event) bool { return isSameMessage(got, e) })
 		if e.Result == "" && !hasArrived {
 			s.fail("", "the journal has %+v, which %s has not got", e, r.host)
@@ -73,7 +76,7 @@ func (s *site) compareWithJournal(r *receiver, destinations []destination, entri
 		key := destinations[0].key(a)
 		_, received := r.state(key)
 		for _, got := range received {
-			isLost := !got.at.After(s.dataLost) || s.nodeFaults.overlap(span{got.at, got.at.Add(longestPost)})
+			isLost := !got.at.After(s.dataLost) || slices.Concat(s.nodeFaults, s.crashes).overlap(span{got.at, got.at.Add(longestPost)})
 			isEntered := slices.ContainsFunc(entered[key], func(e v1.JournalEntry) bool {
 				isRetry := e.Result == v1.ResultUnanswered && !e.Time.After(got.at) // only the first such post is entered
 				return isRetry || isSameMessage(got, e)
