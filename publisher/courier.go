@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/retry"
 )
 
 // Courier is implemented by a Session whose receiver does not speak HTTP, and so has no statuses. It
@@ -15,8 +16,11 @@ import (
 type Courier interface {
 	// Greet tests the connection, without credentials.
 	Greet(ctx context.Context) error
-	// Deliver sends an event. If that is nil, it takes all steps that leave no trace.
+	// Deliver sends an event, and succeeds if any recipient has it. If event is nil, it sends the backlog.
+	// Without one, it takes all steps that leave no trace.
 	Deliver(ctx context.Context, event *alert.Event) error
+	// HasBacklog reports whether a recipient still lacks events that the others have.
+	HasBacklog() bool
 	// RejectedRecipients describes each recipient that the receiver has left out, while it accepts others.
 	RejectedRecipients() []string
 	// Close ends the idle connections.
@@ -41,12 +45,11 @@ type RefusalScope uint8
 
 // The values of RefusalScope. Zero means that there is no refusal.
 const (
-	RefusesAll       RefusalScope = iota + 1 // until somebody changes the settings or the receiver
-	RefusesLogon                             // counts towards a pause; see logon.go
-	RefusesEvent                             // a retry would not help
-	DefersAll                                // the receiver has a passing fault
-	DefersEither                             // a passing fault, or a fault of this event
-	DefersRecipients                         // some recipients have the event, and the others need a retry
+	RefusesAll   RefusalScope = iota + 1 // until somebody changes the settings or the receiver
+	RefusesLogon                         // counts towards a pause; see logon.go
+	RefusesEvent                         // a retry would not help
+	DefersAll                            // the receiver has a passing fault
+	DefersEither                         // a passing fault, or a fault of this event
 	LimitsRate
 )
 
@@ -114,7 +117,7 @@ func (ep *endpoint) explainRefusal(r *Refusal) result {
 	case RefusesEvent:
 		out.class = classUnclear
 		out.label = labelRejected
-	case DefersEither, DefersRecipients:
+	case DefersEither:
 		out.class = classUnclear
 	case LimitsRate:
 		out.label = labelBusy
@@ -135,12 +138,17 @@ func (ep *endpoint) rejectedRecipients() (described []string) {
 	return described
 }
 
-// checkRecipients lets a Courier find its rejected recipients. Otherwise the status would not show them
-// between a failover and the next event.
-func (d *Destination) checkRecipients(ctx context.Context, ep *endpoint) {
-	d.turn.take()
-	defer d.turn.release()
-	ep.post(ctx, &d.format, nil, nil, d.cfg.ResponseTimeout) // a delivery reports any other fault
+// tendRecipients has a Courier send its backlog, until ctx ends. It begins with a test, or the status
+// would not show the rejected recipients between a failover and the next event.
+func (d *Destination) tendRecipients(ctx context.Context, ep *endpoint) {
+	for isDue := true; ctx.Err() == nil; isDue = ep.courier.HasBacklog() {
+		if isDue {
+			d.turn.take()
+			ep.post(ctx, &d.format, nil, nil, d.cfg.ResponseTimeout) // a delivery reports any other fault
+			d.turn.release()
+		}
+		retry.Sleep(ctx, courierProbeInterval, nil)
+	}
 }
 
 // close ends the endpoint's idle connections.

@@ -38,8 +38,8 @@ type Config struct {
 	Paces                *retry.RateLimiters
 	// Lockout pauses the requests with a rejected password or key. It may be nil.
 	Lockout *lockout.Guard
-	// ChecksRecipients makes New begin a test of a Courier's recipients, for Status.
-	ChecksRecipients bool
+	// TendsRecipients is for a Destination that lasts. It then tests and retries a Courier's recipients.
+	TendsRecipients bool
 	// Dial replaces the network in tests.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
@@ -140,8 +140,8 @@ func New(cfg Config, log hclog.Logger, m *Metrics) (*Destination, error) {
 	d.stopProbes = stop
 	for _, ep := range d.endpoints {
 		d.probes.Go(func() { d.runProbes(ctx, ep) })
-		if ep.courier != nil && cfg.ChecksRecipients {
-			d.probes.Go(func() { d.checkRecipients(ctx, ep) })
+		if ep.courier != nil && cfg.TendsRecipients {
+			d.probes.Go(func() { d.tendRecipients(ctx, ep) })
 		}
 	}
 	return d, nil

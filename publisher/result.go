@@ -279,6 +279,5 @@ func (r result) unconfirmed() bool {
 		return false
 	}
 	isAmbiguousStatus := r.status != 0 && r.status/100 != 4
-	mayBePartial := r.partial || r.refusal == DefersRecipients
-	return r.repeated || mayBePartial || r.class == classLost || r.label == labelCancelled || isAmbiguousStatus
+	return r.repeated || r.partial || r.class == classLost || r.label == labelCancelled || isAmbiguousStatus
 }

@@ -71,7 +71,6 @@ func (a *attempt) decideStrict(ep *endpoint, i int, out result) bool {
 		if event.Kind == "" && !IsClose(event) && ep.countInvalidAlert(event.ID) {
 			return false
 		}
-	case out.refusal == DefersRecipients:
 	default:
 		return false
 	}

@@ -268,7 +268,8 @@ func (n *EntryBuilder) Check(name string) error {
 
 	for _, f := range report.Faults {
 		isAboutDerivedURL := name == "UrlSecret" && f.Key == n.path+".Url" // SetSecret derives Url from UrlSecret
-		if f.Key == n.path+"."+name || isAboutDerivedURL {
+		isAboutItem := strings.HasPrefix(f.Key, n.path+"."+name+"[")
+		if f.Key == n.path+"."+name || isAboutItem || isAboutDerivedURL {
 			f.Key = n.Label(name)
 			return errors.New(f.WithoutLocation())
 		}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"net/url"
 	"os"
 	"slices"
@@ -79,8 +80,7 @@ func (c *conn) open(server *url.URL, config *tls.Config) (err error) {
 		return explain(err, atGreeting)
 	}
 	c.SkipSMTPUTF8(true) // all addresses are ASCII, and the option makes older relays bounce a mail
-	machine, _ := os.Hostname()
-	if err := c.Hello(cmp.Or(machine, "localhost")); err != nil || server.Scheme == "smtps" {
+	if err := c.Hello(ownName(c.socket.LocalAddr())); err != nil || server.Scheme == "smtps" {
 		return explain(err, atGreeting)
 	}
 
@@ -88,6 +88,20 @@ func (c *conn) open(server *url.URL, config *tls.Config) (err error) {
 		return ErrNoTLS
 	}
 	return explain(c.StartTLS(config), atGreeting)
+}
+
+// ownName returns the name for EHLO. Servers may reject one without a domain, but accept an address.
+func ownName(local net.Addr) string {
+	machine, _ := os.Hostname() // the address replaces it
+	address, err := netip.ParseAddrPort(local.String())
+	switch ip := address.Addr().Unmap().WithZone(""); {
+	case strings.Contains(machine, "."), err != nil:
+		return cmp.Or(machine, "localhost")
+	case ip.Is6():
+		return "[IPv6:" + ip.String() + "]"
+	default:
+		return "[" + ip.String() + "]"
+	}
 }
 
 // Handshake opens an SMTP session on socket, to test its encryption, and closes it again.

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -74,6 +75,7 @@ func (s site) run(t *testing.T, story func(*site)) {
 		s.dest = must(publisher.New(s.config(network, cert), hclog.NewNullLogger(),
 			publisher.NewMetrics(prometheus.NewRegistry(), "mail")))
 		defer s.dest.Close()
+		synctest.Sleep(10 * time.Second) // the first test of the recipients
 		story(&s)
 	})
 }
@@ -100,7 +102,7 @@ func (s *site) config(network *pipenet.Net, cert *publishertest.Cert) publisher.
 	}})
 	return publisher.Config{
 		Name: "mail", Kind: kind, Endpoints: []publisher.EndpointConfig{endpoint},
-		Dial: network.Dialer("primary"), Lockout: &lockout.Guard{},
+		Dial: network.Dialer("primary"), Lockout: &lockout.Guard{}, TendsRecipients: true,
 	}
 }
 
@@ -288,29 +290,47 @@ func TestARejectedRecipientStopsNoOther(t *testing.T) {
 	})
 }
 
-func TestADeferredRecipientIsRetriedAloneForAWhile(t *testing.T) {
+func TestADeferredRecipientGetsItsMailsLaterAndInOrder(t *testing.T) {
 	var reply atomic.Value
+	reply.Store(publishertest.MailUnavailable)
 	site{RecipientReply: replyFor(&reply, dba)}.run(t, func(s *site) {
-		wantRetry := func(number byte) {
-			if d := s.publish(eventOf(offline(number))); d.Results[0] != alert.EventRejected || d.Rejections[0].IsFinal {
-				t.Fatalf("got %+v, want a retry", d)
+		wantRejected := func(when string, want int) {
+			if got := s.dest.Status()[0].RejectedRecipients; len(got) != want {
+				t.Errorf("%s: got %q, want %d", when, got, want)
 			}
 		}
-		reply.Store(publishertest.MailUnavailable)
-		wantRetry(1)
-		wantRetry(1)
-		reply.Store("")
-		s.mail(eventOf(offline(1)))
-		s.wantRecipients(web, dba)
-
-		reply.Store(publishertest.MailUnavailable)
-		wantRetry(2)
+		a := offline(1)
+		opened := s.mail(eventOf(a))
+		wantRejected("at first", 0)
 		synctest.Sleep(10 * time.Minute)
+		wantRejected("after ten minutes", 1)
+
+		reply.Store("")
+		a.ResolutionState = alert.StateClosed
+		s.mail(eventOf(a))
+		synctest.Sleep(time.Minute)
 		s.mail(eventOf(offline(2)))
-		s.wantRecipients(web, dba, web)
-		if len(s.dest.Status()[0].RejectedRecipients) != 1 {
-			t.Error("the status does not show the recipient that was given up")
+		s.wantRecipients(web, web, dba, dba, dba+" "+web)
+		wantRejected("in the end", 0)
+		if got := s.server.Mails()[2].Subject; got != opened.Subject {
+			t.Errorf("the backlog begins with %q", got)
 		}
+	})
+}
+
+func TestOverlappingMailsReachEachRecipientOnce(t *testing.T) {
+	var reply atomic.Value
+	reply.Store(publishertest.MailUnavailable)
+	site{RecipientReply: replyFor(&reply, dba)}.run(t, func(s *site) {
+		const mails = 8
+		var posts sync.WaitGroup
+		for number := range byte(mails) {
+			posts.Go(func() { s.publish(eventOf(offline(number))) })
+		}
+		posts.Wait()
+		reply.Store("")
+		synctest.Sleep(time.Minute)
+		s.wantRecipients(slices.Concat(slices.Repeat([]string{web}, mails), slices.Repeat([]string{dba}, mails))...)
 	})
 }
 

@@ -18,18 +18,6 @@ import (
 	"scomconnector/publisher/chat"
 )
 
-// fingerprint identifies the mail of an event. It is the same at each try, and on each node.
-type fingerprint [sha256.Size]byte
-
-func (k *kind) fingerprintOf(e *alert.Event) fingerprint {
-	// A rule's repeat leaves the alert's version as it is.
-	facts := fmt.Append(nil, k.destination, e.Version, e.Repeat.Count, e.Repeat.At, e.Kind)
-	if e.Kind != "" { // an alarm has no version
-		facts = append(facts, e.Body...)
-	}
-	return sha256.Sum256(facts)
-}
-
 // writeMail returns the whole mail for an event, with its headers.
 func (k *kind) writeMail(e *alert.Event) ([]byte, error) {
 	notice := chat.NoticeOf(e)
@@ -51,12 +39,14 @@ func (k *kind) writeMail(e *alert.Event) ([]byte, error) {
 }
 
 // messageID lets a mailbox drop a mail that is repeated after a crash. An alarm, and a mail that an
-// operator has requested, always get a new ID: an earlier mail can have the same fingerprint.
+// operator has requested, always get a new ID, because nothing distinguishes them from an earlier mail.
 func (k *kind) messageID(e *alert.Event) string {
 	if e.Kind != "" || e.Requested {
 		return rand.Text() + k.idSuffix()
 	}
-	sum := k.fingerprintOf(e)
+	// A rule's repeat leaves the alert's version as it is. A precautionary close can be followed by a
+	// late opening, and then by the same close.
+	sum := sha256.Sum256(fmt.Append(nil, k.destination, e.Version, e.Repeat.Count, e.Repeat.At, e.Precaution))
 	return fmt.Sprintf("%x%s", sum[:16], k.idSuffix())
 }
 

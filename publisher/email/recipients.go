@@ -8,75 +8,106 @@ import (
 	"time"
 )
 
-// maxDeferral is how long the mails for one recipient are retried, while the server accepts others.
-// It outlasts greylisting. It is limited because an alert's close waits behind the retry, also for
-// the other recipients, and because Postfix defers an unknown domain for ever.
-const maxDeferral = 10 * time.Minute
+const (
+	// maxBacklog limits the mails that wait for one recipient. Postfix defers an unknown domain for ever.
+	maxBacklog = 1000
+	// deferralGrace is how long the status does not show a deferred recipient. It outlasts greylisting.
+	deferralGrace = 10 * time.Minute
+)
 
-// recipients remembers which recipients the server refuses, and who has a mail that is retried. Their
-// keys are the addresses in angle brackets. It is safe for concurrent use.
+// recipients remembers the recipients that the server refuses while it accepts others. The mails for
+// one that it defers wait here, and so are lost at a failover. In the pipeline's retry queue they would
+// hold up the alert's later mails for everybody. It is safe for concurrent use.
 type recipients struct {
-	mu       sync.Mutex // guards all below
-	refusals map[string]recipientRefusal
-	served   map[fingerprint][]string
+	mu      sync.Mutex                   // guards refused and its values
+	refused map[string]*refusedRecipient // by the address in angle brackets
 }
 
-type recipientRefusal struct {
-	reply *textproto.Error // the latest
-	since time.Time
+type refusedRecipient struct {
+	reply   *textproto.Error // the latest
+	since   time.Time
+	backlog [][]byte // whole mails, oldest first
 }
 
-func (r recipientRefusal) isRetried() bool {
-	return isTransient(r.reply) && time.Since(r.since) < maxDeferral
-}
-
-// servedWith returns the recipients that have got the mail at an earlier try.
-func (r *recipients) servedWith(mail fingerprint) []string {
+// deferralOf returns the reply because of which a recipient has a backlog, or nil. Its next mail must
+// join the backlog, or a close could overtake its alert.
+func (r *recipients) deferralOf(address string) *textproto.Error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Clone(r.served[mail])
+	if known := r.refused[address]; known != nil && len(known.backlog) > 0 {
+		return known.reply
+	}
+	return nil
 }
 
-// record notes the result of a try: all recipients that have the mail, and the replies for the others.
-// It returns a reply that needs another try, or nil.
-func (r *recipients) record(mail fingerprint, served []string, refused map[string]*textproto.Error) (deferral *textproto.Error) {
+// record notes the replies for a mail that somebody has got. A nil reply means that the recipient has
+// it. text is nil for a test.
+func (r *recipients) record(replies map[string]*textproto.Error, text []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-
-	before := r.refusals
-	r.refusals = map[string]recipientRefusal{}
-	for address, reply := range refused {
-		refusal := recipientRefusal{reply: reply, since: time.Now()}
-		if earlier, isKnown := before[address]; isKnown {
-			refusal.since = earlier.since
+	for address, reply := range replies {
+		known := r.refused[address]
+		if reply == nil {
+			if known != nil && len(known.backlog) == 0 { // an overlapping mail may have begun one
+				delete(r.refused, address)
+			}
+			continue
 		}
-		r.refusals[address] = refusal
-		if refusal.isRetried() {
-			deferral = reply
+		if known == nil {
+			known = &refusedRecipient{since: time.Now()}
+			r.refused[address] = known
+		}
+		known.reply = reply
+		if isTransient(reply) && text != nil {
+			known.backlog = append(known.backlog[max(len(known.backlog)+1-maxBacklog, 0):], text)
 		}
 	}
-
-	// A mail that is parked or dropped never returns to remove its entry.
-	if len(r.served) > maxServedMails {
-		clear(r.served)
-	}
-	delete(r.served, mail)
-	if deferral != nil {
-		r.served[mail] = served
-	}
-	return deferral
 }
 
-// maxServedMails exceeds the number of events that a pipeline retries.
-const maxServedMails = 2000
+// withBacklog lists the recipients for which mails wait.
+func (r *recipients) withBacklog() []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(r.refused)), func(address string) bool {
+		return len(r.refused[address].backlog) == 0
+	})
+}
+
+// oldestMail returns the first mail of a recipient's backlog, or nil.
+func (r *recipients) oldestMail(address string) []byte {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if known := r.refused[address]; known != nil && len(known.backlog) > 0 {
+		return known.backlog[0]
+	}
+	return nil
+}
+
+// recordRetry notes the reply for the result of oldestMail, which is nil if the recipient has that mail.
+func (r *recipients) recordRetry(address string, reply *textproto.Error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	known := r.refused[address]
+	if reply != nil {
+		known.reply = reply
+	}
+	if reply == nil || !isTransient(reply) {
+		known.backlog = known.backlog[1:]
+	}
+	if reply == nil && len(known.backlog) == 0 {
+		delete(r.refused, address)
+	}
+}
 
 // rejected describes the recipients that get no mails.
 func (r *recipients) rejected() (described []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, address := range slices.Sorted(maps.Keys(r.refusals)) {
-		if refusal := r.refusals[address]; !refusal.isRetried() {
-			described = append(described, address+": "+replyText(refusal.reply))
+	for _, address := range slices.Sorted(maps.Keys(r.refused)) {
+		known := r.refused[address]
+		isLasting := len(known.backlog) > 0 && time.Since(known.since) >= deferralGrace
+		if isLasting || !isTransient(known.reply) {
+			described = append(described, address+": "+replyText(known.reply))
 		}
 	}
 	return described

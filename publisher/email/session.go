@@ -9,6 +9,7 @@ import (
 	"net/textproto"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -28,6 +29,8 @@ type session struct {
 	*kind
 	network    publisher.SessionConfig
 	recipients recipients
+	// isSendingBacklog keeps two calls from taking the same mail.
+	isSendingBacklog atomic.Bool
 
 	mu   sync.Mutex // guards idle
 	idle []*conn
@@ -39,7 +42,7 @@ func (k *kind) Open(cfg publisher.SessionConfig) (publisher.Session, error) {
 		Session:    publisher.NewSession(func(publisher.Response) publisher.Classification { return publisher.Classification{} }, nil),
 		kind:       k,
 		network:    cfg,
-		recipients: recipients{served: map[fingerprint][]string{}},
+		recipients: recipients{refused: map[string]*refusedRecipient{}},
 	}, nil
 }
 
@@ -53,33 +56,107 @@ func (s *session) Greet(ctx context.Context) error {
 }
 
 // Deliver implements publisher.Courier.
-func (s *session) Deliver(ctx context.Context, event *alert.Event) error {
-	var id fingerprint
+func (s *session) Deliver(ctx context.Context, event *alert.Event) (err error) {
 	var text []byte
-	if event != nil {
-		var err error
+	switch {
+	case event != nil:
 		if text, err = s.writeMail(event); err != nil {
 			return err
 		}
-		id = s.fingerprintOf(event)
+	case s.HasBacklog():
+		return s.sendBacklog(ctx)
 	}
 
+	replies := map[string]*textproto.Error{}
+	var addresses []string
+	for _, recipient := range s.to {
+		address := envelopeAddress(recipient)
+		if replies[address] = s.recipients.deferralOf(address); replies[address] == nil {
+			addresses = append(addresses, address)
+		}
+	}
+	if err := s.send(ctx, addresses, text, replies); err != nil {
+		return err
+	}
+	if !hasAcceptance(replies) {
+		return explain(replies[envelopeAddress(s.to[0])], atRecipients)
+	}
+	s.recipients.record(replies, text)
+	return nil
+}
+
+// sendBacklog retries the mails of each deferred recipient, until the server defers it again. It sends no
+// more than a minute's quota.
+func (s *session) sendBacklog(ctx context.Context) error {
+	if !s.isSendingBacklog.CompareAndSwap(false, true) {
+		return nil
+	}
+	defer s.isSendingBacklog.Store(false)
+
+	sent := 0
+	for _, address := range s.recipients.withBacklog() {
+		for sent < maxMailsPerMinute {
+			text := s.recipients.oldestMail(address)
+			if text == nil {
+				break
+			}
+			replies := map[string]*textproto.Error{}
+			err := s.send(ctx, []string{address}, text, replies)
+			refusal, isRefusal := errors.AsType[*publisher.Refusal](err)
+			isRejected := isRefusal && refusal.Scope == publisher.RefusesEvent // it must not block the later mails
+			if err != nil && !isRejected {
+				return err
+			}
+			s.recipients.recordRetry(address, replies[address])
+			if replies[address] != nil {
+				break
+			}
+			sent++
+		}
+	}
+	return nil
+}
+
+// HasBacklog implements publisher.Courier.
+func (s *session) HasBacklog() bool { return len(s.recipients.withBacklog()) > 0 }
+
+// send sends a mail to those of the addresses that the server accepts, if any. It adds the server's
+// refusal of each address, or nil, to replies. If text is nil, it only tests the addresses.
+func (s *session) send(ctx context.Context, addresses []string, text []byte, replies map[string]*textproto.Error) error {
 	c, err := s.beginMail(ctx)
 	if err != nil {
 		return err
 	}
-	var isClean bool
-	err = c.use(ctx, func() (err error) {
-		isClean, err = s.finishMail(c, id, text)
-		return err
+	accepted := 0
+	err = c.use(ctx, func() error {
+		for _, address := range addresses {
+			err := c.Rcpt(address)
+			reply, isReply := errors.AsType[*textproto.Error](err)
+			switch {
+			case err == nil:
+				accepted++
+			case !isReply || closesConnection(reply):
+				return explain(err, atGreeting)
+			}
+			replies[address] = reply
+		}
+		if accepted == 0 || text == nil {
+			return nil
+		}
+		return sendText(c, text)
 	})
+
 	// Servers count the errors of a connection, and hang up after a few.
-	if err != nil || !isClean {
-		c.quit()
-	} else {
+	if isClean := err == nil && text != nil && accepted > 0 && accepted == len(addresses); isClean {
 		s.keepIdle(c)
+	} else {
+		c.quit()
 	}
 	return err
+}
+
+func hasAcceptance(replies map[string]*textproto.Error) bool {
+	return slices.Contains(slices.Collect(maps.Values(replies)), nil)
 }
 
 // beginMail returns a connection on which the server has accepted the sender.
@@ -108,54 +185,6 @@ func (s *session) beginMail(ctx context.Context) (*conn, error) {
 		return nil, err
 	}
 	return c, nil
-}
-
-// finishMail names the recipients that lack the mail, and sends its text to those that the server accepts.
-// If text is nil, it only tests the recipients. isClean reports that the mail was sent without any refusal.
-func (s *session) finishMail(c *conn, id fingerprint, text []byte) (isClean bool, err error) {
-	served := s.recipients.servedWith(id)
-	servedBefore := len(served)
-	refused := map[string]*textproto.Error{}
-	var lastRefusal error
-	for _, recipient := range s.to {
-		address := envelopeAddress(recipient)
-		if slices.Contains(served, address) {
-			continue
-		}
-		err := c.Rcpt(address)
-		switch reply, isReply := errors.AsType[*textproto.Error](err); {
-		case err == nil:
-			served = append(served, address)
-		case !isReply || closesConnection(reply):
-			return false, explain(err, atGreeting)
-		default:
-			refused[address] = reply
-			lastRefusal = err
-		}
-	}
-	if len(served) == 0 {
-		return false, explain(lastRefusal, atRecipients)
-	}
-
-	if text == nil {
-		maps.DeleteFunc(refused, func(_ string, reply *textproto.Error) bool { return isTransient(reply) }) // no retry follows
-		s.recipients.record(id, nil, refused)
-		return false, nil
-	}
-	if len(served) > servedBefore {
-		if err := sendText(c, text); err != nil {
-			return false, err
-		}
-	}
-	if deferral := s.recipients.record(id, served, refused); deferral != nil {
-		return false, &publisher.Refusal{
-			Scope:   publisher.DefersRecipients,
-			Summary: fmt.Sprintf("defers the mail for some recipients (SMTP %d)", deferral.Code),
-			Cause:   causeUnavailable,
-			Reply:   replyText(deferral),
-		}
-	}
-	return len(refused) == 0, nil
 }
 
 func sendText(c *conn, text []byte) error {

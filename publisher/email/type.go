@@ -119,6 +119,6 @@ func (k *kind) RequestFormat() publisher.RequestFormat {
 		MaxEvents:   1,
 		MaxInFlight: maxConnections,
 		Strict:      true,
-		Probe:       publisher.ProbeRequest{SuccessText: "it accepts the sender, and any password. This check sends no mail"},
+		Probe:       publisher.ProbeRequest{SuccessText: "it accepts the sender and the recipients. This check sends no mail"},
 	}
 }

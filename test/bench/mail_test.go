@@ -23,7 +23,7 @@ func BenchmarkMail(b *testing.B) {
 	b.Run("alertmanager", func(b *testing.B) {
 		postfix := rig.StartPostfix(b)
 		measureMails(b, postfix, startAlertmanager(b, fmt.Sprintf(`route: {receiver: mail, group_by: ['...'], group_wait: 1s}
-receivers: [{name: mail, email_configs: [{smarthost: %q, from: scom@contoso.com, to: %s, require_tls: false}]}]
+receivers: [{name: mail, email_configs: [{smarthost: %q, hello: am.contoso.com, from: scom@contoso.com, to: %s, require_tls: false}]}]
 `, postfix.Relay, rig.PostfixMailbox)))
 	})
 }

@@ -43,6 +43,7 @@ alias_maps =
 inet_protocols = ipv4
 smtpd_peername_lookup = no
 in_flow_delay = 0
+smtpd_helo_restrictions = reject_non_fqdn_helo_hostname
 virtual_mailbox_domains = contoso.com
 virtual_mailbox_base = DIR/mail
 virtual_mailbox_maps = inline:{ ` + PostfixMailbox + `=box/ }

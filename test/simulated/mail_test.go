@@ -22,7 +22,12 @@ func (w *world) addMail(setup publishertest.MailSetup) *publishertest.MailServer
 	w.raise(1)
 	w.pass(time.Minute)
 	w.startNodes()
-	w.runs("destination add email --yes --address smtp://127.0.5.1 --set From=scom@contoso.com --set To=dba@contoso.com,left@contoso.com", 0)
+	add := "destination add email --yes --address smtp://127.0.5.1 --set From=scom@contoso.com --set To=dba@contoso.com,left@contoso.com"
+	if setup.RecipientReply != nil {
+		w.runs(add, 1, "<left@contoso.com>: SMTP 550")
+		add += " --force"
+	}
+	w.runs(add, 0)
 	w.pass(10 * time.Second)
 	return server
 }

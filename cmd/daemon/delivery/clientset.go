@@ -211,7 +211,7 @@ func (s *pipelineSpec) openDestination(r *Runner, cfg publisher.Config, old *pip
 	cfg.Dial = r.Dial
 	cfg.Paces = &r.sendLimiters
 	cfg.Lockout = r.Lockout
-	cfg.ChecksRecipients = true
+	cfg.TendsRecipients = true
 	s.destClient, err = publisher.New(cfg, r.Log, r.PublisherMetrics)
 	if err != nil {
 		return err

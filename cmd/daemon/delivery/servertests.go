@@ -344,6 +344,8 @@ func (r *Runner) newDestinationTest(d settings.Destination, cfg publisher.Config
 			return v1.TestRejected, t.Outage.Err.Error()
 		case t.Outage != nil:
 			return v1.TestFailed, t.Outage.Err.Error()
+		case len(t.RejectedRecipients) > 0:
+			return v1.TestFailed, "it rejects " + strings.Join(t.RejectedRecipients, "; ")
 		case t.Verified:
 			return v1.TestPassed, "it accepts a request without alerts"
 		}
