@@ -138,12 +138,8 @@ func (a *destinationAdder) run(ctx context.Context, t terminal, n *nodeClient, t
 	if err == nil && typ == settings.TypeLAM && !n.json {
 		fmt.Fprintln(t.out, "To close alerts from Moogsoft, install the moobot (docs/moogsoft.md).")
 	}
-	if err == nil && a.entry.IsPager() && !a.entry.ShowsTests() && n.offerStep(t, testPageQuestion(name), false) {
-		page, err := doctor.NewTestPage(a.newDestination(ctx, n))
-		if err != nil {
-			return err
-		}
-		return runTestPage(ctx, t, page)
+	if err == nil && a.entry.IsPager() && !a.entry.ShowsTests() {
+		return a.offerTestPage(ctx, t, n)
 	}
 	return err
 }
@@ -386,6 +382,16 @@ func (a *destinationAdder) offerTestMessage(ctx context.Context, t terminal, n *
 		return n.confirmWith(t, "Add the destination anyway? [y/N]", "y", "yes")
 	}
 	fmt.Fprintln(t.out, "The test message was accepted: check that it has arrived.")
+	return nil
+}
+
+// offerTestPage offers to page a pager that has been added. It does not if this machine cannot read the
+// pager's secrets.
+func (a *destinationAdder) offerTestPage(ctx context.Context, t terminal, n *nodeClient) error {
+	page, err := doctor.NewTestPage(a.newDestination(ctx, n))
+	if isPossible := err == nil; isPossible && n.offerStep(t, testPageQuestion(page), false) {
+		return runTestPage(ctx, t, page)
+	}
 	return nil
 }
 

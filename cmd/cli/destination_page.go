@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"syscall"
 	"time"
 
 	v1 "scomconnector/api/v1"
@@ -19,19 +20,23 @@ func confirmAndPage(ctx context.Context, t terminal, opt doctor.Options, name st
 	if err != nil {
 		return err
 	}
-	if err := (&nodeClient{yes: yes}).confirm(t, testPageQuestion(page.Destination.Name)); err != nil {
+	if err := (&nodeClient{yes: yes}).confirm(t, testPageQuestion(page)); err != nil {
 		return err
 	}
 	return runTestPage(ctx, t, page)
 }
 
-func testPageQuestion(destination string) string {
-	return "Open a test incident at " + v1.OneLine(destination) + "? It really pages whoever is on call."
+func testPageQuestion(page *doctor.TestPage) string {
+	question := "Open a test incident at " + v1.OneLine(page.Destination.Name) + "? It really pages whoever is on call"
+	if page.Destination.IsCreateOnly() {
+		return question + ", and you must close it there."
+	}
+	return question + "."
 }
 
 // runTestPage opens the incident, and ends it after testPageDuration or at an interrupt.
 func runTestPage(ctx context.Context, t terminal, page *doctor.TestPage) error {
-	ctx, stop := untilInterrupt(ctx)
+	ctx, stop := untilInterrupt(ctx, syscall.SIGHUP) // a remote session may drop
 	defer stop()
 	posting := context.WithoutCancel(ctx) // an interrupt must not leave the incident open
 
@@ -39,15 +44,16 @@ func runTestPage(ctx context.Context, t terminal, page *doctor.TestPage) error {
 	if openErr != nil {
 		openErr = fmt.Errorf("the test incident was not accepted: %w", openErr)
 	} else {
-		fmt.Fprintln(t.out, "The test incident was accepted. It ends in a minute, or at Ctrl-C.")
-		fmt.Fprintln(t.out, "If no phone rings, check the key, and who is on call: a receiver can accept an event and drop it.")
-		retry.Sleep(ctx, testPageDuration, nil)
+		fmt.Fprintln(t.out, "The test incident was accepted. If no phone rings, check the key, and who is on call.")
 	}
-	if !mayBeOpen {
+	if !mayBeOpen || page.Destination.IsCreateOnly() {
 		return openErr
 	}
 
-	stop() // a second interrupt ends the program
+	if openErr == nil {
+		fmt.Fprintln(t.out, "It ends in a minute, or at Ctrl-C.")
+		retry.Sleep(ctx, testPageDuration, nil)
+	}
 	if err := page.End(posting); err != nil {
 		return hintedError{
 			err:  errors.Join(openErr, fmt.Errorf("the test incident could not be ended: %w", err)),

@@ -42,11 +42,11 @@ func envOf(ctx context.Context) Env {
 }
 
 // untilInterrupt returns a context that Ctrl-C and SIGTERM cancel, instead of ending the process.
-func untilInterrupt(ctx context.Context) (context.Context, context.CancelFunc) {
+func untilInterrupt(ctx context.Context, more ...os.Signal) (context.Context, context.CancelFunc) {
 	if !envOf(ctx).CatchesSignals {
 		return context.WithCancel(ctx)
 	}
-	return signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	return signal.NotifyContext(ctx, append(more, os.Interrupt, syscall.SIGTERM)...)
 }
 
 // newClient returns a client for the node at url, which connects through the Env of ctx.

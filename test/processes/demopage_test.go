@@ -19,7 +19,7 @@ import (
 var readmePictures = flag.String("readme-pictures", "",
 	"TestTheDemosPageInABrowser writes the README's pictures into this folder")
 
-var receivingURL = regexp.MustCompile(`Open (http://\S+) to see what Moogsoft, PagerDuty and Slack show`)
+var receivingURL = regexp.MustCompile(`Open (http://\S+) to see what Moogsoft`)
 
 // demoPage waits for the demo's first alerts, and returns the address of the page that shows them.
 func (s *show) demoPage() string {

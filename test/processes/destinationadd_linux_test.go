@@ -76,29 +76,30 @@ func TestDestinationAddGuidesAPersonAtATerminal_Slow(t *testing.T) {
 		}
 	}
 	const askKey, askWorkflow, apply = "Enter the Integration Key", "Enter the workflow URL", "Apply this"
+	const askPage = "Open a test incident"
 	add("pagerduty --address "+pager, `not 32 letters.*\+ .*!inMaintenance.*is in use`,
-		"Shall SCOM follow", "", askKey, "short", askKey, key, "Page only", "what?", "Page only", "", apply, "y")
+		"Shall SCOM follow", "", askKey, "short", askKey, key, "Page only", "what?", "Page only", "", apply, "y", askPage, "")
 	add("pagerduty --name all --filter= --address "+pager, `Filter"?: ?"".*is in use`,
-		"Shall SCOM follow", "n", askKey, key, "Make all the catch-all", "", "Turn those alarms off for all?", "", apply, "y")
+		"Shall SCOM follow", "n", askKey, key, "Make all the catch-all", "", "Turn those alarms off for all?", "", apply, "y", askPage, "")
 	add("pagerduty --name team --filter= --address "+pager, `Destination pagerduty already gets.*Alarms"?: ?false.*is in use`,
-		"Shall SCOM follow", "n", askKey, key, "Make team the catch-all", "n", "Turn those alarms off for team?", "y", apply, "y")
+		"Shall SCOM follow", "n", askKey, key, "Make team the catch-all", "n", "Turn those alarms off for team?", "y", apply, "y", askPage, "")
 	add("pagerduty --name unasked --yes --address "+pager, `is in use`, askKey, key, "Type it again", key)
 	add("pagerduty --name noc --filter= --address "+pager, `Unless"?: ?\["pagerduty", ?"unasked"\].*is in use`,
-		"Shall SCOM follow", "n", askKey, key, "not for pagerduty or unasked?", "y", apply, "y")
+		"Shall SCOM follow", "n", askKey, key, "not for pagerduty or unasked?", "y", apply, "y", askPage, "")
 	if _, shown := runCommand(p.Procs[0], "config", "show"); strings.Count(shown, `"Alarms"`) != 1 {
 		t.Errorf("want Alarms only in the entry of team:\n%s", shown)
 	}
 	add("servicenow --set SyncBack=close", `Try again.*Url is missing`, "Enter the instance URL", "127.0.0.1", "Enter the instance URL", "")
 	add("servicenow --address 127.0.0.1", `^error: nothing was changed`)
-	add("teams", `test message was accepted`, askWorkflow, "workflows/1", askWorkflow, "ftp://127.0.0.1/1", askWorkflow, workflow, apply, "y", "Post a test", "")
-	add("teams --name declined", `destination test declined.*is in use`, askWorkflow, workflow+"&other=1", apply, "y", "Post a test", "n")
+	add("teams", `test message was accepted`, askWorkflow, "workflows/1", askWorkflow, "ftp://127.0.0.1/1", askWorkflow, workflow, apply, "y", "Send a test", "")
+	add("teams --name declined", `destination test declined.*is in use`, askWorkflow, workflow+"&other=1", apply, "y", "Send a test", "n")
 	add("teams --name scripted --yes", `is in use`, askWorkflow, workflow, "Type it again", workflow)
-	add("teams --name wrong --force", `test message .* has failed`, askWorkflow, workflow+"x", apply, "y", "Post a test", "y")
+	add("teams --name wrong --force", `test message .* has failed`, askWorkflow, workflow+"x", apply, "y", "Send a test", "y")
 	add("teams --name rejected", "nothing was changed.*`scomconnector destination add`", askWorkflow, workflow+"y", apply, "y")
 	missing := httptest.NewServer(http.NotFoundHandler())
 	defer missing.Close()
 	add("teams --name missing", `has failed.*Nothing was changed`, askWorkflow, missing.URL+publishertest.TeamsPath+publishertest.TeamsQuery,
-		apply, "y", "change anyway", "y", "Post a test", "y", "destination anyway", "")
+		apply, "y", "change anyway", "y", "Send a test", "y", "destination anyway", "")
 	add("moogsoft --yes --force --address "+missing.URL+"/events/scom", `is in use.*moobot`)
 	if got := teams.Messages(); len(got) != 1 || !strings.Contains(fmt.Sprint(got), "Test: scomconnector on") {
 		t.Errorf("the channel has %+v, want one card that is titled as a test", got)

@@ -58,6 +58,7 @@ func TestOneCommandLeadsToAnIncidentInPagerDuty_Slow(t *testing.T) {
 			m := newEmptyMachine(t)
 			m.install("pagerduty", partners...)
 			m.answerForPagerDuty("y")
+			m.answer("Open a test incident", "")
 			m.awaitExit("0")
 			awaitIncident(t, m.pager, m.raise("Disk is full"), "triggered")
 			m.checkNothingNamesMoogsoft()
@@ -71,7 +72,7 @@ func TestOneCommandLeadsToACardInTeams_Slow(t *testing.T) {
 	m.install("teams", "")
 	m.answerHidden("workflow URL", workflow)
 	m.answer("Apply this", "y")
-	m.answer("Post a test message", "")
+	m.answer("Send a test message", "")
 	m.awaitExit("0")
 	if cards := m.teams.Messages(); len(cards) != 1 || !strings.Contains(cards[0].Text, "Test") {
 		t.Errorf("got %v, want a test card", cards)
@@ -100,7 +101,22 @@ func TestACancelledDestinationLeavesTheNodeInstalled_Slow(t *testing.T) {
 	m.awaitExit("1")
 	fmt.Fprintln(m.keyboard, command)
 	m.answerForPagerDuty("y")
+	m.answer("Open a test incident", "")
 	m.awaitExit("0")
+}
+
+func TestCtrlCEndsTheTestPageOfANewPager_Slow(t *testing.T) {
+	m := newEmptyMachine(t)
+	m.install("pagerduty", "")
+	m.answerForPagerDuty("y")
+	m.answer("Open a test incident", "y")
+	m.await("or at Ctrl-C")
+	fmt.Fprint(m.keyboard, "\x03")
+	m.await("The test incident has ended")
+	m.awaitExit("0")
+	if got := m.pager.Incidents(); len(got) != 1 || got[0].Status != "resolved" {
+		t.Errorf("got %+v, want one resolved incident", got)
+	}
 }
 
 // newPagerSite is for scripts that install without a destination, and then add PagerDuty with the returned arguments.

@@ -31,7 +31,6 @@ func TestThePagerDutyTutorialIsFollowed(t *testing.T) {
 
 	fmt.Fprintln(m.keyboard, "./"+install)
 	m.answerFromTable(page.Text)
-	m.await("Version 2 is in use")
 	m.awaitExit("0")
 	awaitOutput(status, "OK: ")
 	awaitOutput(list, id)

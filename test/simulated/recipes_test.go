@@ -378,6 +378,19 @@ func TestPeopleAreToldThatSCOMCannotBeRead_Slow(t *testing.T) {
 	})
 }
 
+func TestATestPageThatCannotEndSaysSoFirst(t *testing.T) {
+	testmain.SkipUnlessReal(t)
+	atTerminal(t, site{settings: `"Destinations": [{"Name": "hook", "Type": "webhook", "Url": "http://127.0.4.1", "Body": "object", "CloseUrl": "none"}],`},
+		func(w *world) {
+			hook := publishertest.NewWebhook(publishertest.Webhook{Body: "object"})
+			w.serveAt("127.0.4.1:80", hook)
+			w.runsWith("y\n", "destination test hook --page", 0, "you must close it", "!It ends")
+			if got := hook.Received(); len(got) != 1 {
+				t.Errorf("got %d events, want one", len(got))
+			}
+		})
+}
+
 func TestATestPageOpensAnIncidentForAMinute(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	t.Parallel()

@@ -40,11 +40,8 @@ func (p *TestPage) Open(ctx context.Context) (mayBeOpen bool, err error) {
 	return err == nil || len(delivery.Unconfirmed) > 0, err
 }
 
-// End closes the incident.
+// End closes the incident. That is impossible if the destination IsCreateOnly.
 func (p *TestPage) End(ctx context.Context) error {
-	if p.Destination.IsCreateOnly() {
-		return errors.New("CloseUrl is none")
-	}
 	_, err := p.post(ctx, 0, "The test is over.")
 	return err
 }
