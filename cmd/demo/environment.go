@@ -75,6 +75,7 @@ func newEnvironment(dir string, listen netip.AddrPort, destinations ...destinati
 		Name: "DEMO-MG", Seed: uint64(time.Now().UnixNano()), NoVersionLog: true, Computers: site.Servers(),
 		ResetOnClose: true, // otherwise SCOM would refuse a visitor's close of any monitor's alert
 	})}
+	s.group.SetGroupComputers("Patch wave 1", site.Servers()[:5]...)
 	s.console = s.group.Console(scomtest.ConsoleOptions{})
 	s.lam = publishertest.New(publishertest.Options{})
 	scom, err := listenOrFreePort(ip, 0)

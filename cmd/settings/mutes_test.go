@@ -31,9 +31,9 @@ func TestAWindowIsRefusedWithItsCause(t *testing.T) {
 		times + `, "Destination": "pager"`:       `"pager" is not a destination of alerts: choose default`,
 		times + `, "Destination": "my pager"`:    "cannot be used as a name",
 
-		times + host + `, "Except": ["12-25", "05-01", "26.03.2027"]`: "",
-		times + host + `, "Except": ["01.05.2027"]`:                   "5 January or 1 May",
-		times + host + `, "Except": ["25-12", "01-05"]`:               `"01-05" is ambiguous`,
+		times + host + `, "Except": ["12-25", "05-01", "26 March 2027"]`: "",
+		times + host + `, "Except": ["01.05.2027"]`:                      "5 January or 1 May",
+		times + host + `, "Except": ["25.12.", "01-05"]`:                 `"01-05" is ambiguous`,
 
 		`"Days": "Mo-Fr", "Hours": "08:00-18:00", "TimeZone": "UTC"` + host:                   `"Mo-Fr" is not a day of the week`,
 		`"Days": "", "Hours": "08:00-18:00", "TimeZone": "UTC"` + host:                        "is empty",

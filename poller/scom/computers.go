@@ -17,8 +17,21 @@ import (
 //
 // Its errors do not affect the polls (optionalread.go), and it never waits for a poll. An error is
 // an *alert.Fault, ErrClosed, or the error of ctx.
-func (c *Client) Computers(ctx context.Context, group string) (names []string, err error) {
-	read := newComputersRead(group, &names)
+func (c *Client) Computers(ctx context.Context, group string) ([]string, error) {
+	return c.readComputers(ctx, group, (*querier).groupID)
+}
+
+// ComputersOfListedGroup is Computers for a caller that needs no alerts of the group. So it also works at a
+// console that cannot limit alerts to a group.
+func (c *Client) ComputersOfListedGroup(ctx context.Context, group string) ([]string, error) {
+	return c.readComputers(ctx, group, (*querier).listedGroupID)
+}
+
+// groupFinder returns the value to send as groupId for a group's name.
+type groupFinder func(qr *querier, ctx context.Context, name string) (string, error)
+
+func (c *Client) readComputers(ctx context.Context, group string, find groupFinder) (names []string, err error) {
+	read := newComputersRead(group, find, &names)
 	con, err := c.readOptional(ctx, read)
 	if f, failed := errors.AsType[*rest.Failure](err); !failed || !f.Cause.IsAboutGroups() {
 		return names, con.asFault(err)
@@ -36,12 +49,12 @@ func (c *Client) Computers(ctx context.Context, group string) (names []string, e
 
 // newComputersRead returns a read that stores the group's computers in names, or all computers if
 // group is "".
-func newComputersRead(group string, names *[]string) optionalRead {
+func newComputersRead(group string, find groupFinder, names *[]string) optionalRead {
 	return func(ctx context.Context, con *console, s *session) (err error) {
 		if group == "" {
 			*names, err = con.allComputers(ctx, s)
 		} else {
-			*names, err = con.groupComputers(ctx, s, group)
+			*names, err = con.groupComputers(ctx, s, group, find)
 		}
 		return err
 	}
@@ -57,7 +70,7 @@ func (c *console) allComputers(ctx context.Context, s *session) ([]string, error
 
 // groupComputers returns the computers in a group. It tries each request field that can name the
 // group, until one yields computers.
-func (c *console) groupComputers(ctx context.Context, s *session, group string) ([]string, error) {
+func (c *console) groupComputers(ctx context.Context, s *session, group string, find groupFinder) ([]string, error) {
 	// Looking up a group needs the console's date format, which the time check (timecheck.go)
 	// detects.
 	if !s.lastTimeCheck().usable {
@@ -66,7 +79,7 @@ func (c *console) groupComputers(ctx context.Context, s *session, group string) 
 		}
 	}
 	qr := c.querier(s)
-	id, err := qr.groupID(ctx, group)
+	id, err := find(qr, ctx, group)
 	if err != nil {
 		return nil, err
 	}

@@ -41,7 +41,7 @@ func (c *Client) PollAt(ctx context.Context, i int, q alert.Query, row func(aler
 // ComputersAt is like Computers, but queries only console i.
 func (c *Client) ComputersAt(ctx context.Context, i int, group string) (names []string, err error) {
 	con := c.consoles[i]
-	err = con.readOptional(ctx, newComputersRead(group, &names))
+	err = con.readOptional(ctx, newComputersRead(group, (*querier).groupID, &names))
 	return names, con.asFault(err)
 }
 

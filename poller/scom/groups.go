@@ -167,6 +167,23 @@ func (qr *querier) groupID(ctx context.Context, name string) (string, error) {
 	return id, err
 }
 
+// listedGroupID is like groupID, but prefers the console's list to the cached IDs. A listed group needs no
+// test of whether the console limits alerts to a group.
+func (qr *querier) listedGroupID(ctx context.Context, name string) (string, error) {
+	var list []rest.Group
+	if qr.session.sdkVersion == "" {
+		list, _ = qr.groupList(ctx) // groupID reports any error
+	}
+	if ids := rest.FindGroupIDs(list, name); len(ids) == 1 {
+		return ids[0], nil
+	}
+	id, err := qr.groupID(ctx, name)
+	if f, failed := errors.AsType[*rest.Failure](err); failed && f.Cause == alert.CauseGroupsUnsupported && list != nil {
+		return "", unknownGroupFailure(name, "not exactly one of the %d groups that this account may see has this name", len(list))
+	}
+	return id, err
+}
+
 // findGroup looks up a group without the cache of IDs. previousID is the group's last known ID, if
 // any. A web console may respond to an unknown group with no rows and no error. So a group counts
 // as existing only if the console lists it, or it has an open alert. If the console lists no groups

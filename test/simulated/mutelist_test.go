@@ -168,7 +168,8 @@ func TestAPreviewCountsOnlyTheAlertsOfTheMutedDestination(t *testing.T) {
 
 func TestAGroupsComputersAreMutedAsTheyAreNow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
-	atTerminal(t, site{nodes: 2, settings: quick}, func(w *world) {
+	atTerminal(t, site{nodes: 2, settings: quick, scom: scomtest.Options{Version: "2019UR1"}}, func(w *world) {
+		w.raise(1) // it shows that this version ignores groups in queries for alerts
 		for _, name := range []string{"Wave1", "Wave2", "Empty"} {
 			w.group.SetMembers(name, nil)
 		}

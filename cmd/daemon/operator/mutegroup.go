@@ -62,18 +62,25 @@ func (a *Actions) readGroup(ctx context.Context, name string) ([]string, error) 
 		ctx, cancel := context.WithTimeout(ctx, previewReadTimeout)
 		defer cancel()
 		listed = client.GroupNames(ctx)
-		computers, err = client.Computers(ctx, name)
+		computers, err = client.ComputersOfListedGroup(ctx, name)
 	}
 
 	switch {
 	case source.IsUnknownGroup(err):
-		return nil, invalidMuteError("%s", human.Join(". The nearest names are ", err.Error(), nearestGroups(name, listed)))
+		reason := err.Error() // for an ambiguous name, it has the IDs
+		isName := func(other string) bool { return strings.EqualFold(other, name) }
+		if len(listed) > 0 && !slices.ContainsFunc(listed, isName) {
+			reason = "SCOM lists no group " + strconv.Quote(name)
+		}
+		return nil, invalidMuteError("%s", human.Join(". The nearest names are ", reason, nearestGroups(name, listed)))
 	case err != nil:
 		return nil, &api.HintedError{
 			Err:  invalidMuteError("the group's computers cannot be read: %s", human.Clip(err.Error(), 400)),
 			Hint: "try again, or give the hosts instead",
 		}
 	}
+	// A cluster or a device can have a name that no alert has as its host.
+	computers = lists.Filter(computers, func(name string) bool { return hostname.Check(name) == nil })
 	return slices.Sorted(slices.Values(hostname.Distinct(computers))), nil
 }
 

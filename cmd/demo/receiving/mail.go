@@ -1,7 +1,6 @@
 package receiving
 
 import (
-	"io"
 	"net/http"
 	"slices"
 
@@ -25,5 +24,5 @@ func (p *Page) serveMail(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'")
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	io.WriteString(w, mail.HTML)
+	w.Write([]byte(mail.HTML))
 }

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 )
 
 // Day is a day of the calendar. If Year is 0, it returns each year.
@@ -37,7 +38,7 @@ var (
 	// monthFirst matches the form 12-25, which is the end of an ISO date.
 	monthFirst = regexp.MustCompile(`^(--)?\d\d?[–—-]\d\d?$`)
 
-	errNoDay = errors.New("is not a day")
+	errNoDay = errors.New("is not a day, or its year lacks four digits")
 )
 
 // ParseDay reads a day such as 12-25, 2027-03-26, 25.12. or "26 March 2027".
@@ -53,17 +54,16 @@ func ParseDay(text string) (Day, error) {
 		readings[0].Day, readings[0].Month, readings[1].Day, readings[1].Month)
 }
 
-// CheckDayOrder returns an error if a list has a day such as 25-12 beside one such as 01-05. ParseDay takes
+// CheckDayOrder returns an error if a list has a day such as 25.12. beside one such as 01-05. ParseDay takes
 // the second for 5 January, which the author has probably not meant.
 func CheckDayOrder(texts []string) error {
 	var dayFirst, ambiguous string
 	for _, text := range texts {
 		readings := readingsOf(text)
 		switch {
-		case !monthFirst.MatchString(text) || len(readings) == 0:
-		case len(readings) > 1:
+		case len(readings) > 1 && monthFirst.MatchString(text):
 			ambiguous = text
-		case readings[0].Day > 12 && strings.HasPrefix(text, strconv.Itoa(readings[0].Day)):
+		case len(readings) == 1 && readings[0].Day > 12 && beginsWithNumbers(text, readings[0].Day):
 			dayFirst = text
 		}
 	}
@@ -71,6 +71,11 @@ func CheckDayOrder(texts []string) error {
 		return nil
 	}
 	return fmt.Errorf("has the day first in %q, so %q is ambiguous: write the month first in both", dayFirst, ambiguous)
+}
+
+// beginsWithNumbers reports whether a text has no month's name, and begins with the number first.
+func beginsWithNumbers(text string, first int) bool {
+	return dayPart.FindString(text) == strconv.Itoa(first) && !strings.ContainsFunc(text, unicode.IsLetter)
 }
 
 // readingsOf returns the days that a text can mean. If there are two, the first has the month first.
