@@ -40,7 +40,7 @@ type Refusal struct {
 
 func (r *Refusal) Error() string { return r.Summary }
 
-// RefusalScope says what a receiver refuses, and for how long.
+// RefusalScope is the extent and the duration of a refusal.
 type RefusalScope uint8
 
 // The values of RefusalScope. Zero means that there is no refusal.
@@ -65,7 +65,8 @@ func IsMailAddress(u *url.URL) bool { return u.Scheme == "smtp" || u.Scheme == "
 
 // sendByCourier is postOnce for an endpoint with a Courier. event may be nil.
 func (ep *endpoint) sendByCourier(ctx context.Context, event *alert.Event, timeout time.Duration) result {
-	header, logon, out := ep.beginLogon(ctx, "SMTP", nil, timeout) // the logon precedes the event, which is never its cause
+	// The logon precedes the event, so the event never causes its rejection.
+	header, logon, out := ep.beginLogon(ctx, "SMTP", nil, timeout)
 	if header == nil {
 		return out
 	}
@@ -93,7 +94,9 @@ func (ep *endpoint) sendByCourier(ctx context.Context, event *alert.Event, timeo
 
 // withCourierTimeout limits one call of a Courier. It allows two slow responses, because a mail server
 // may delay both its greeting and its confirmation.
-func (ep *endpoint) withCourierTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+func (ep *endpoint) withCourierTimeout(
+	ctx context.Context, timeout time.Duration,
+) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, ep.connectTimeout+2*timeout, errNoResponse)
 }
 

@@ -86,7 +86,8 @@ func (d *Destination) limitAfter(ep *endpoint, overlapping int, latency time.Dur
 	}
 	// Assume that the receiver processes the requests one after the other. The last must not time out then.
 	perRequest := max(latency/time.Duration(overlapping), time.Microsecond)
-	limit := min(int(d.cfg.ResponseTimeout*2/3/perRequest), overlapping*baseInFlight, cmp.Or(d.format.MaxInFlight, MaxInFlight))
+	maxInFlight := cmp.Or(d.format.MaxInFlight, MaxInFlight)
+	limit := min(int(d.cfg.ResponseTimeout*2/3/perRequest), overlapping*baseInFlight, maxInFlight)
 	if time.Since(d.window.failedAt) < growthPause {
 		return min(limit, baseInFlight)
 	}

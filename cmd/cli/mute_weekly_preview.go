@@ -53,7 +53,8 @@ func printPeriods(w io.Writer, plan settings.MutePlan) {
 	}
 	for _, window := range plan.Windows {
 		if len(window.Except) > 0 {
-			next := cmp.Or(v1.DateOf(window.Week.NextException(time.Now())).InWords(), "none, because all have passed or fall on other days")
+			date := v1.DateOf(window.Week.NextException(time.Now()))
+			next := cmp.Or(date.InWords(), "none, because all have passed or fall on other days")
 			fmt.Fprintf(w, "Next exception to %s %s: %s.\n", window.Days, window.Hours, next)
 		}
 	}

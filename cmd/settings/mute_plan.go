@@ -72,7 +72,8 @@ func (p MutePlan) Periods() []weekly.Span {
 // AtEnd. Times are compared as written, in the order of the windows.
 func (p MutePlan) Equal(other MutePlan) bool {
 	sameWindow := func(a, b MuteWindow) bool {
-		return a.Schedule() == b.Schedule() && slices.Equal(a.Except, b.Except) && a.EndsWithMonitors() == b.EndsWithMonitors()
+		sameTimes := a.Schedule() == b.Schedule() && slices.Equal(a.Except, b.Except)
+		return sameTimes && a.EndsWithMonitors() == b.EndsWithMonitors()
 	}
 	return p.canonical() == other.canonical() && slices.EqualFunc(p.Windows, other.Windows, sameWindow)
 }

@@ -179,7 +179,7 @@ func (qr *querier) listedGroupID(ctx context.Context, name string) (string, erro
 	}
 	id, err := qr.groupID(ctx, name)
 	if f, failed := errors.AsType[*rest.Failure](err); failed && f.Cause == alert.CauseGroupsUnsupported && list != nil {
-		return "", unknownGroupFailure(name, "not exactly one of the %d groups that this account may see has this name", len(list))
+		return "", unknownGroupFailure(name, "it is not the name of exactly one listed group")
 	}
 	return id, err
 }

@@ -15,6 +15,13 @@ const (
 	deferralGrace = 10 * time.Minute
 )
 
+// recipientReplies has the server's refusal of each recipient of one mail, or nil if it has accepted that address.
+type recipientReplies map[string]*textproto.Error
+
+func (r recipientReplies) hasAcceptance() bool {
+	return slices.Contains(slices.Collect(maps.Values(r)), nil)
+}
+
 // recipients remembers the recipients that the server refuses while it accepts others. The mails for
 // one that it defers wait here, and so are lost at a failover. In the pipeline's retry queue they would
 // hold up the alert's later mails for everybody. It is safe for concurrent use.
@@ -40,9 +47,8 @@ func (r *recipients) deferralOf(address string) *textproto.Error {
 	return nil
 }
 
-// record notes the replies for a mail that somebody has got. A nil reply means that the recipient has
-// it. text is nil for a test.
-func (r *recipients) record(replies map[string]*textproto.Error, text []byte) {
+// record notes the replies for a mail that somebody has got. text is nil for a test.
+func (r *recipients) record(replies recipientReplies, text []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for address, reply := range replies {

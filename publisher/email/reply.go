@@ -19,7 +19,7 @@ const (
 
 // step describes the refusals at one step of a conversation with the server.
 type step struct {
-	subject string // what the server rejects or defers
+	subject string // the object of "rejects" or "defers" in a summary
 	// rejection is the scope of a 5xx reply, and deferral that of a 4xx reply.
 	rejection, deferral publisher.RefusalScope
 	cause               alert.Cause // of a 5xx reply

@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/mail"
 	"net/textproto"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -38,8 +36,9 @@ type session struct {
 
 // Open implements publisher.Kind.
 func (k *kind) Open(cfg publisher.SessionConfig) (publisher.Session, error) {
+	classify := func(publisher.Response) publisher.Classification { return publisher.Classification{} }
 	return &session{
-		Session:    publisher.NewSession(func(publisher.Response) publisher.Classification { return publisher.Classification{} }, nil),
+		Session:    publisher.NewSession(classify, nil),
 		kind:       k,
 		network:    cfg,
 		recipients: recipients{refused: map[string]*refusedRecipient{}},
@@ -67,18 +66,19 @@ func (s *session) Deliver(ctx context.Context, event *alert.Event) (err error) {
 		return s.sendBacklog(ctx)
 	}
 
-	replies := map[string]*textproto.Error{}
+	replies := recipientReplies{}
 	var addresses []string
 	for _, recipient := range s.to {
 		address := envelopeAddress(recipient)
-		if replies[address] = s.recipients.deferralOf(address); replies[address] == nil {
+		replies[address] = s.recipients.deferralOf(address)
+		if replies[address] == nil {
 			addresses = append(addresses, address)
 		}
 	}
 	if err := s.send(ctx, addresses, text, replies); err != nil {
 		return err
 	}
-	if !hasAcceptance(replies) {
+	if !replies.hasAcceptance() {
 		return explain(replies[envelopeAddress(s.to[0])], atRecipients)
 	}
 	s.recipients.record(replies, text)
@@ -100,7 +100,7 @@ func (s *session) sendBacklog(ctx context.Context) error {
 			if text == nil {
 				break
 			}
-			replies := map[string]*textproto.Error{}
+			replies := recipientReplies{}
 			err := s.send(ctx, []string{address}, text, replies)
 			refusal, isRefusal := errors.AsType[*publisher.Refusal](err)
 			isRejected := isRefusal && refusal.Scope == publisher.RefusesEvent // it must not block the later mails
@@ -120,9 +120,9 @@ func (s *session) sendBacklog(ctx context.Context) error {
 // HasBacklog implements publisher.Courier.
 func (s *session) HasBacklog() bool { return len(s.recipients.withBacklog()) > 0 }
 
-// send sends a mail to those of the addresses that the server accepts, if any. It adds the server's
-// refusal of each address, or nil, to replies. If text is nil, it only tests the addresses.
-func (s *session) send(ctx context.Context, addresses []string, text []byte, replies map[string]*textproto.Error) error {
+// send sends a mail to those of the addresses that the server accepts, if any. It adds the result
+// for each address to replies. If text is nil, it only tests the addresses.
+func (s *session) send(ctx context.Context, addresses []string, text []byte, replies recipientReplies) error {
 	c, err := s.beginMail(ctx)
 	if err != nil {
 		return err
@@ -147,16 +147,13 @@ func (s *session) send(ctx context.Context, addresses []string, text []byte, rep
 	})
 
 	// Servers count the errors of a connection, and hang up after a few.
-	if isClean := err == nil && text != nil && accepted > 0 && accepted == len(addresses); isClean {
+	isSentToAll := err == nil && text != nil && accepted > 0 && accepted == len(addresses)
+	if isSentToAll {
 		s.keepIdle(c)
 	} else {
 		c.quit()
 	}
 	return err
-}
-
-func hasAcceptance(replies map[string]*textproto.Error) bool {
-	return slices.Contains(slices.Collect(maps.Values(replies)), nil)
 }
 
 // beginMail returns a connection on which the server has accepted the sender.

@@ -1,5 +1,6 @@
 // Package email sends each alert or summary as a mail, through an SMTP server. It follows the rules
-// for chats. message.go writes a mail, session.go sends it, and conn.go connects and logs on.
+// for chats. message.go writes a mail, session.go sends it, conn.go connects and logs on, and
+// recipients.go retries the recipients that the server defers.
 package email
 
 import (
@@ -119,6 +120,6 @@ func (k *kind) RequestFormat() publisher.RequestFormat {
 		MaxEvents:   1,
 		MaxInFlight: maxConnections,
 		Strict:      true,
-		Probe:       publisher.ProbeRequest{SuccessText: "it accepts the sender and the recipients. This check sends no mail"},
+		Probe:       publisher.ProbeRequest{SuccessText: "it accepts the sender and the recipients"},
 	}
 }

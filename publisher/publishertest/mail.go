@@ -24,7 +24,8 @@ const maxMailLineBytes = 998
 
 // ReadMail decodes a mail that has a text and its alternative in HTML.
 func ReadMail(raw []byte) (Mail, error) {
-	if slices.ContainsFunc(bytes.Split(raw, []byte("\n")), func(line []byte) bool { return len(line) > maxMailLineBytes }) {
+	isTooLong := func(line []byte) bool { return len(line) > maxMailLineBytes }
+	if slices.ContainsFunc(bytes.Split(raw, []byte("\n")), isTooLong) {
 		return Mail{}, errors.New("a line is too long")
 	}
 	message, err := mail.ReadMessage(bytes.NewReader(raw))

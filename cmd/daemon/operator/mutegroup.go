@@ -44,7 +44,8 @@ func (a *Actions) resolveGroup(ctx context.Context, o *v1.MuteOrder) (*v1.MuteGr
 			name, human.Number(len(computers)), human.Number(hostname.MaxListed))
 	}
 	o.SetHosts(hostname.Distinct(append(o.HostNames(), computers...)))
-	if comment := human.Join("; ", strings.TrimSpace(o.Comment), "group "+v1.OneLine(name)); len(comment) <= settings.MaxMuteComment {
+	comment := human.Join("; ", strings.TrimSpace(o.Comment), "group "+v1.OneLine(name))
+	if len(comment) <= settings.MaxMuteComment {
 		o.Comment = comment
 	}
 	return &v1.MuteGroup{Name: name, Computers: computers}, nil
