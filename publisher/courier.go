@@ -16,8 +16,8 @@ import (
 type Courier interface {
 	// Greet tests the connection, without credentials.
 	Greet(ctx context.Context) error
-	// Deliver sends an event, and succeeds if any recipient has it. If event is nil, it sends the backlog.
-	// Without one, it takes all steps that leave no trace.
+	// Deliver sends an event, and succeeds if any recipient has it. If event is nil, it sends the backlog
+	// instead. If there is no backlog either, it tests the logon, the sender and the recipients.
 	Deliver(ctx context.Context, event *alert.Event) error
 	// HasBacklog reports whether a recipient still lacks events that the others have.
 	HasBacklog() bool

@@ -167,8 +167,8 @@ func (qr *querier) groupID(ctx context.Context, name string) (string, error) {
 	return id, err
 }
 
-// listedGroupID is like groupID, but prefers the console's list to the cached IDs. A listed group needs no
-// test of whether the console limits alerts to a group.
+// listedGroupID is like groupID, but looks the name up in the console's list first. That skips
+// checkGroupFilter, which fails before SCOM 2022 and matters only for queries of alerts.
 func (qr *querier) listedGroupID(ctx context.Context, name string) (string, error) {
 	var list []rest.Group
 	if qr.session.sdkVersion == "" {
