@@ -39,7 +39,7 @@ func TestAWindowIsRefusedWithItsCause(t *testing.T) {
 		`"Days": "", "Hours": "08:00-18:00", "TimeZone": "UTC"` + host:                        "is empty",
 		`"Days": "Mon", "Hours": "8-18", "TimeZone": "UTC"` + host:                            "24-hour clock",
 		`"Days": "Mon", "Hours": "08:00-18:00", "TimeZone": "CET"` + host:                     "Europe/Berlin",
-		`"Days": "Mon", "Hours": "08:00-18:00", "TimeZone": "W. Europe Standard Time"` + host: "write its IANA name, Europe/Berlin",
+		`"Days": "Mon", "Hours": "08:00-18:00", "TimeZone": "W. Europe Standard Time"` + host: "not an abbreviation or a name of Windows",
 		`"Days": "Mon", "Hours": "08:00-18:00", "TimeZone": "UTC+1"` + host:                   "is an offset",
 		`"Days": "Mon", "Hours": "08:00-18:00"` + host:                                        "TimeZone",
 		`"Days": "Mon-Sun", "Hours": "00:00-24:00", "TimeZone": "UTC"` + host:                 "never ends",

@@ -2,13 +2,10 @@ package weekly
 
 import (
 	"errors"
-	"fmt"
 	"regexp"
 	"strings"
 	"time"
 	_ "time/tzdata" // Windows and empty container images have no database of zones
-
-	wtz "github.com/yaegashi/wtz.go"
 )
 
 // zoneForm matches the accepted zone names. It excludes "Local", because the nodes' zones may
@@ -25,7 +22,7 @@ func ParseZone(name string) (*time.Location, error) {
 	}
 
 	// The name as written comes second, because only some systems find a zone in another letter case.
-	for _, spelled := range []string{listedSpelling(name), name, capitalised(name)} {
+	for _, spelled := range []string{capitalised(name), name} {
 		if !zoneForm.MatchString(spelled) {
 			continue
 		}
@@ -34,35 +31,22 @@ func ParseZone(name string) (*time.Location, error) {
 		}
 	}
 
-	for windowsName, ianaName := range wtz.WindowsToUnixMap {
-		if strings.EqualFold(name, windowsName) {
-			return nil, fmt.Errorf("is a name of Windows: write its IANA name, %s", ianaName)
-		}
-	}
 	if !strings.Contains(name, "/") {
 		return nil, errors.New("cannot be used: give the zone's IANA name, not an abbreviation or a name of Windows")
 	}
 	return nil, errors.New("is not in the IANA database of time zones: check its spelling")
 }
 
-// listedSpelling returns the name in the letter case of Unicode's list of zones, or else "". Package time
-// has no such list, and no rule gives names such as Africa/Dar_es_Salaam.
-func listedSpelling(name string) string {
-	if strings.EqualFold(name, "UTC") {
-		return "UTC"
-	}
-	for listed := range wtz.UnixToWindowsMap {
-		if strings.EqualFold(name, listed) {
-			return listed
-		}
-	}
-	return ""
-}
-
 // wordStart matches the first letter of each word in a zone's name, and the whole of the region US.
 var wordStart = regexp.MustCompile(`^us/[a-z]|(^|[/_-])[a-z]`)
 
-// capitalised spells the names that Unicode's list lacks, such as Asia/Kolkata and US/Eastern.
+// irregularWords corrects the words in zones' names that are not simply capitalised.
+var irregularWords = strings.NewReplacer(
+	"Utc", "UTC", "Gmt", "GMT", "_Of_", "_of_", "_Es_", "_es_", "-Au-", "-au-",
+	"Mcmurdo", "McMurdo", "Dumontdurville", "DumontDUrville",
+)
+
+// capitalised returns a zone's name in the letter case of the database, which package time cannot list.
 func capitalised(name string) string {
-	return wordStart.ReplaceAllStringFunc(strings.ToLower(name), strings.ToUpper)
+	return irregularWords.Replace(wordStart.ReplaceAllStringFunc(strings.ToLower(name), strings.ToUpper))
 }

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/DeRuina/timberjack"
 	"github.com/hashicorp/go-hclog"
-	"gopkg.in/natefinch/lumberjack.v2"
 )
 
 // Config sets the log's level, format and outputs.
@@ -102,7 +102,7 @@ func (l *Log) openOutputs(cfg Config, console io.Writer) (io.Writer, hclog.Level
 		if err := os.MkdirAll(filepath.Dir(cfg.File), 0o700); err != nil {
 			return nil, nil, fmt.Errorf("folder of Log.File: %w", err)
 		}
-		// Open the file once to detect errors. Lumberjack opens it only for the first line, when
+		// Open the file once to detect errors. Timberjack opens it only for the first line, when
 		// nobody would see an error, and renames a file that it cannot open.
 		probe, err := os.OpenFile(cfg.File, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 		if err == nil {
@@ -111,7 +111,7 @@ func (l *Log) openOutputs(cfg Config, console io.Writer) (io.Writer, hclog.Level
 		if err != nil {
 			return nil, nil, fmt.Errorf("Log.File: %w", err)
 		}
-		file := &logFile{Logger: &lumberjack.Logger{Filename: cfg.File, MaxSize: cfg.MaxSizeMB, MaxBackups: cfg.MaxBackups}}
+		file := &logFile{cfg: cfg, Logger: newRotator(cfg)}
 		l.closers = append(l.closers, file)
 		out = fallbackWriter{file: file, console: console}
 	}
@@ -141,18 +141,25 @@ func (f fallbackWriter) Write(p []byte) (int, error) {
 
 // logFile is a rotating file. It needs no lock, because the logger writes one line at a time.
 type logFile struct {
-	*lumberjack.Logger
+	*timberjack.Logger
+	cfg      Config
 	lastFile os.FileInfo // the file that the last line went to; nil if unknown
 }
 
+func newRotator(cfg Config) *timberjack.Logger {
+	return &timberjack.Logger{Filename: cfg.File, MaxSize: cfg.MaxSizeMB, MaxBackups: cfg.MaxBackups, FileMode: 0o600}
+}
+
 func (f *logFile) Write(p []byte) (int, error) {
-	// Another program, such as logrotate, may rotate the file too. Lumberjack must then reopen it,
-	// or it would write to the renamed file, or leave a hole in a truncated file.
+	// Another program, such as logrotate, may rotate the file too. It must then be opened again, or
+	// the lines would go to the renamed file, or leave a hole in a truncated file. A closed rotator
+	// does not rotate, so it is replaced.
 	current, err := os.Stat(f.Filename)
 	if err != nil || f.lastFile == nil || !os.SameFile(current, f.lastFile) {
 		if err := f.Close(); err != nil {
 			return 0, err
 		}
+		f.Logger = newRotator(f.cfg)
 	}
 	f.lastFile = current
 
@@ -162,7 +169,7 @@ func (f *logFile) Write(p []byte) (int, error) {
 	}
 
 	// Rotation fails if the file cannot be renamed, as on Windows while another program has it
-	// open. Append directly and let the file grow, because Lumberjack would drop each line.
+	// open. Append directly and let the file grow, because Timberjack would drop each line.
 	out, openErr := os.OpenFile(f.Filename, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if openErr != nil {
 		return n, err

@@ -118,7 +118,7 @@ func TestTheFileIsRotated(t *testing.T) {
 	for range 4500 { // over 4 MB
 		j.Logger().Info(line)
 	}
-	// Removing old files is lumberjack's own goroutine's work, which nothing tells the end of.
+	// Removing old files is timberjack's own goroutine's work, which nothing tells the end of.
 	var names []string
 	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); {
 		names = nil

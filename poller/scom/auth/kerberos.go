@@ -13,13 +13,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/jcmturner/gokrb5/v8/client"
-	"github.com/jcmturner/gokrb5/v8/config"
-	"github.com/jcmturner/gokrb5/v8/iana/nametype"
-	"github.com/jcmturner/gokrb5/v8/keytab"
-	"github.com/jcmturner/gokrb5/v8/messages"
-	"github.com/jcmturner/gokrb5/v8/spnego"
-	"github.com/jcmturner/gokrb5/v8/types"
+	"github.com/go-krb5/krb5/client"
+	"github.com/go-krb5/krb5/config"
+	"github.com/go-krb5/krb5/iana/nametype"
+	"github.com/go-krb5/krb5/keytab"
+	"github.com/go-krb5/krb5/messages"
+	"github.com/go-krb5/krb5/spnego"
+	"github.com/go-krb5/krb5/types"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/rest"
@@ -28,7 +28,7 @@ import (
 // kerberosTransport sends a Kerberos ticket with each request, which needs no state on the
 // connection. It is safe for concurrent use.
 //
-// The sessions of the library gokrb5 are not used. They log on again in the background, and twice
+// The sessions of the library krb5 are not used. They log on again in the background, and twice
 // if the first try fails, but this package must count every logon to avoid a lockout. So the
 // ticket-granting ticket and the service ticket are fetched explicitly, and renewed when a sixth of
 // their lifetime is left.
@@ -69,21 +69,21 @@ func newTicket(t messages.Ticket, d messages.EncKDCRepPart, now time.Time) ticke
 }
 
 // krb5Defaults is prepended to krb5.conf. It enables finding the KDC through DNS. The krb5.conf
-// files of Linux distributions rely on that default of MIT Kerberos, but gokrb5 does not have it.
+// files of Linux distributions rely on that default of MIT Kerberos, but the library does not have it.
 // The section [ignored] absorbs any lines before the file's first section.
 const krb5Defaults = "[libdefaults]\ndns_lookup_kdc = true\n[ignored]\n"
 
 var (
-	// unusedKrb5Entries matches valid krb5.conf entries that no logon needs, and that gokrb5
+	// unusedKrb5Entries matches valid krb5.conf entries that no logon needs, and that the library
 	// sometimes fails to parse. They are removed before parsing. Include directives are among them,
 	// so included files are not read.
 	unusedKrb5Entries = regexp.MustCompile(`(?m)^\s*((dns_canonicalize_hostname|forwardable|include|includedir)\b.*|auth_to_local_names\s*=\s*\{[^}]*\})`)
-	// encryptionTypes matches krb5.conf's lists of encryption types, which gokrb5 can read only in
+	// encryptionTypes matches krb5.conf's lists of encryption types, which the library can read only in
 	// lower case and without commas.
 	encryptionTypes = regexp.MustCompile(`_enctypes\s*=.*`)
 )
 
-// parseKrb5 parses the text of a krb5.conf, after adapting it to the limits of gokrb5.
+// parseKrb5 parses the text of a krb5.conf, after adapting it to the limits of the library.
 func parseKrb5(text string) (_ *config.Config, err error) {
 	defer func() {
 		if recover() != nil { // the library panics at braces that it does not expect
