@@ -3,11 +3,9 @@ package normalise
 import (
 	"errors"
 	"fmt"
-	"reflect"
+	"slices"
 	"strings"
 	"testing"
-
-	"github.com/expr-lang/expr"
 )
 
 func nested(format, core string, depth int) string {
@@ -25,23 +23,23 @@ func longAlertRunner() *evaluator {
 	return r
 }
 
-func TestNoEvaluationExhaustsMemoryOrTime(t *testing.T) {
-	const huge = `reduce(1..60, [#acc, #acc], [])`
-	var doubling strings.Builder
+// doubling returns the declarations of v1 to v40, each of which has the one before twice.
+func doubling(format string) string {
+	var text strings.Builder
 	for i := range 40 {
-		fmt.Fprintf(&doubling, "let v%d = v%d + v%[2]d; ", i+1, i)
+		fmt.Fprintf(&text, "let v%d = "+format+"; ", i+1, i, i)
 	}
+	return "let v0 = name; " + text.String()
+}
+
+func TestNoEvaluationExhaustsMemory(t *testing.T) {
 	r := longAlertRunner()
 	for _, text := range []string{
-		`reduce(split(description, ' '), #acc + #acc + #, '')`, `let v0 = name; ` + doubling.String() + `v40`,
+		`reduce(split(description, ' '), #acc + #acc + #, '')`, doubling("v%d + v%d") + `v40`, doubling("[v%d, v%d]") + `v40`,
 		`repeat(description, 999999)`, `replace(description, '', description)`, `join(split(description, ''), description)`,
-		`map(filter(1..40000, # > 0), description + name)`, `map(1..40000, split(description, ''))`, `map(1..40000, description)`,
-		nested("toJSON(%s)", "name", 50), nested("toBase64(%s)", "name", 100), `reduce(1..99, date('2026-11-11').Format(#acc), '1')`,
-		huge, `string(` + huge + `)`, `flatten(` + huge + `)`, huge + ` == ` + huge, `fromJSON('null')[` + huge + `]`,
-		`toJSON(reduce(1..30000, [#acc], []))`, `uniq(1..90000)`, `let l = 1..90000; count(l, -# in l)`, `let l = 1..90000; count(l, sum(l) > 0)`,
-		`count(1..90000, description contains 'x')`, `sortBy(1..40000, description)`, `trim(description, description + 'ä')`,
-		`description matches '(.?.?){1000}x'`, `name matches repeat('a{1000}', 2000)`, `map(1..40000, timezone('UTC'))`,
-		`len(1..9000000)`, `len(map(1..300000, ({a: #})))`, `len(map(1..200000, [#, #, #, #, #, #, #, #, #, #]))`,
+		`map(split(description, ''), description + description)`, `map(split(description, ''), split(description, ''))`,
+		`map(split(description, ''), description)`, nested("toJSON(%s)", "name", 50), nested("toBase64(%s)", "name", 100),
+		`len(1..9000000)`,
 	} {
 		x, err := alertLanguage.compileMappingValue(text)
 		if err == nil {
@@ -49,6 +47,32 @@ func TestNoEvaluationExhaustsMemoryOrTime(t *testing.T) {
 		}
 		if err == nil || !strings.Contains(err.Error(), "budget exceeded") {
 			t.Errorf("%.80s: got %v, want an exceeded budget", text, err)
+		}
+	}
+}
+
+// Such an expression still compiles, because stored settings may have it.
+func TestAnExpressionThatCanTakeMinutesIsInvalid(t *testing.T) {
+	for text, want := range map[string]bool{
+		`reduce(split(name, ''), [#acc, #acc], [])`: true,
+		doubling("[v%d, v%d]") + `v40 == v39`:       true,
+		`uniq(1..90000)`:                            true,
+		`let l = 1..90000; count(l, -# in l)`:       true,
+		`count(1..90000, description contains 'x')`: true,
+		`description matches '(.?.?){1000}x'`:       true,
+		`name matches repeat('a{1000}', 2000)`:      true,
+
+		`len(name) in 1..999999 and repeatCount not in 2..5`:        false,
+		`any(['x', 'w.rds'], description matches #)`:                false,
+		`let words = split(name, ' '); [first(words), last(words)]`: false,
+		`host matches '^[a-z]{1,63}([.][a-z]{1,63}){1,9}$'`:         false,
+	} {
+		x, err := alertLanguage.compileMappingValue(text)
+		if err != nil {
+			t.Fatalf("%.80s: %v", text, err)
+		}
+		if got := slices.ContainsFunc(x.warningsFor("Mapping.x"), func(w Warning) bool { return w.Invalid }); got != want {
+			t.Errorf("%.80s: invalid is %v, want %v", text, got, want)
 		}
 	}
 }
@@ -61,37 +85,6 @@ func TestNoCompilationExhaustsMemoryOrTime(t *testing.T) {
 	} {
 		if _, err := alertLanguage.compileMappingValue(text); !errors.Is(err, errTooComplex) {
 			t.Errorf("%.80s: got %v, want %v", text, err, errTooComplex)
-		}
-	}
-}
-
-func TestTheBudgetChangesNoResult(t *testing.T) {
-	r := longAlertRunner()
-	for _, text := range []string{
-		`reduce(split(name, ' '), #acc + '-' + #, '')`, `join(map(filter(split(description, ' '), # != ''), upper(#)), '_')`,
-		`count(1..100, lower(description) contains string(#))`, nested("replace(%s, 'o', '0')", "description", 10),
-		`let w = split(description, ' '); map(w, #index < len(w) and w[#index] in ['Some'])`, `replace(description, ' ', description, 1)`,
-		`fromJSON(toJSON({(name): [description, nil]}))[name][1] ?? 'none'`, `fromJSON('{}')?.a?.[name] ?? 1`, `toJSON(event)`, `string(nil)`,
-		`lastModified.In(timezone('UTC')).Add(duration('1h')).Format('15:04')`, `date('2026-01-02') + duration('1h') < timeAdded.AddDate(0, 1, 0)`,
-		`sortBy(uniq(split(name, '')), #, 'desc')`, `groupBy(1..9, # % 2)`, `sum([repeatCount, 2]) + 0.5`, `name[1:len(name) - 1]`,
-		`description matches '(?i)sql|exchange'`, `any(['x', 'w.rds'], description matches #)`, `0 < len(name + name) < 999 ?: false`,
-		`len(name) in 1..999999`, `first(map(filter(1..9, # > 3), # + 1))`, `any(1..3, # > 5) or any(1..3, # > 2)`, `count(1..9, # > 2) > 3`,
-		`toJSON({text: description, again: description})`, `description + description + description`, `merge({a: name}, {b: 1})`,
-	} {
-		plain, err := expr.Compile(text, expr.Env(alertLanguage.mappingEnv))
-		if err != nil {
-			t.Fatal(err)
-		}
-		want, err := expr.Run(plain, r.mappingEnv)
-		if err != nil {
-			t.Fatal(err)
-		}
-		x, err := alertLanguage.compileMappingValue(text)
-		if err != nil {
-			t.Fatalf("%s: %v", text, err)
-		}
-		if got, err := r.evalMapping(x); err != nil || !reflect.DeepEqual(got, want) {
-			t.Errorf("%s: got %s, %v; want %s", text, describeValue(got), err, describeValue(want))
 		}
 	}
 }

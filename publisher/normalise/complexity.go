@@ -15,6 +15,10 @@ const (
 	maxTypeChecks  = 2_000_000 // enough for 17 nested calls of replace()
 )
 
+// maxPatternSize limits the instructions of one regular expression, each of which may read the whole
+// text. A pattern without counted repeats always fits.
+const maxPatternSize = MaxExpressionBytes
+
 var errTooComplex = errors.New(
 	"expression is too complex: nest less deeply (let gives a part a name), or shorten its patterns")
 
@@ -44,7 +48,7 @@ func exceedsNodeLimit(root *ast.Node, limit int, countOverloads bool) bool {
 			if pattern, is := x.Right.(*ast.StringNode); is && x.Operator == "matches" {
 				limit -= len(pattern.Value) + patternSize(pattern.Value)
 			}
-			if span, is := x.Right.(*ast.BinaryNode); is && x.Operator == "in" && span.Operator == ".." {
+			if x.Operator == "in" && isRange(x.Right) {
 				walk(&x.Left, count) // expr turns "x in a..b" into two comparisons
 			}
 		case *ast.BuiltinNode:
@@ -58,6 +62,62 @@ func exceedsNodeLimit(root *ast.Node, limit int, countOverloads bool) bool {
 
 	walk(root, count)
 	return limit < 0
+}
+
+// costMistakes returns an error for each construct with which one alert could take minutes.
+func costMistakes(root *ast.Node) (mistakes []error) {
+	const reason = " is refused: one alert must not cost unbounded time"
+	listedRanges := 0 // a range after "in" is only compared with
+	variables := map[string]*ast.Node{}
+	walk(root, func(node *ast.Node) {
+		switch x := (*node).(type) {
+		case *ast.BuiltinNode:
+			if x.Name == "reduce" || x.Name == "repeat" {
+				mistakes = append(mistakes, errors.New(x.Name+"()"+reason))
+			}
+		case *ast.VariableDeclaratorNode:
+			variables[x.Name] = &x.Value
+		case *ast.BinaryNode:
+			if isRange(x) {
+				listedRanges++
+			}
+			if x.Operator == "in" && isRange(x.Right) {
+				listedRanges--
+			}
+			pattern, isConstant := x.Right.(*ast.StringNode)
+			if isConstant && x.Operator == "matches" && patternSize(pattern.Value) > maxPatternSize {
+				mistakes = append(mistakes, errors.New("a pattern with so many repeats"+reason))
+			}
+		}
+	})
+
+	if listedRanges > 0 {
+		mistakes = append(mistakes, errors.New(`a range such as 1..9, other than after "in",`+reason))
+	}
+	if isHugeWrittenOut(root, variables) {
+		mistakes = append(mistakes, errors.New("a chain of variables that each repeat the one before"+reason))
+	}
+	return mistakes
+}
+
+func isRange(node ast.Node) bool {
+	x, is := node.(*ast.BinaryNode)
+	return is && x.Operator == ".."
+}
+
+// isHugeWrittenOut reports whether the tree would exceed maxProgramSize with each variable replaced
+// by its value. Lists that contain each other use no memory, but comparing them visits every path.
+func isHugeWrittenOut(root *ast.Node, variables map[string]*ast.Node) bool {
+	nodes := 0
+	var count visitor
+	count = func(node *ast.Node) {
+		nodes++
+		if name, is := (*node).(*ast.IdentifierNode); is && variables[name.Value] != nil && nodes <= maxProgramSize {
+			walk(variables[name.Value], count)
+		}
+	}
+	walk(root, count)
+	return nodes > maxProgramSize
 }
 
 // patternSize estimates the instructions of a regular expression without compiling it.

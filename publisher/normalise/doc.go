@@ -72,6 +72,6 @@
 // now() is rejected, because every node must build the same event from the same alert, at any time.
 // An expression that fails at run time never loses an alert. If a filter fails, the alert passes it.
 // If a mapping fails, the default remains, and custom_info.scom.mappingError reports the error. Both
-// kinds of failure are counted. An evaluation also fails when it exceeds its budget of memory and
-// steps (budget.go).
+// kinds of failure are counted. An evaluation also fails when it exceeds its budget of memory
+// (budget.go).
 package normalise

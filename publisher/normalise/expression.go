@@ -30,6 +30,7 @@ const (
 // expression is a compiled expression from the settings, with the results of its analysis.
 type expression struct {
 	program   *vm.Program
+	tooCostly []error  // see costMistakes
 	neverTrue []error  // comparisons that can never be true, or never mean what was typed
 	warnings  []string // probable mistakes
 	guesses   []string // warnings that depend on the site's alerts; see Warning.Guess
@@ -125,7 +126,6 @@ func buildProgram(text string, rewrites []rewrite, options []expr.Option) (*vm.P
 		return nil, errTooComplex
 	}
 
-	insertCharges(&tree.Node)
 	trimSlices(&tree.Node)
 	return compiler.Compile(tree, config)
 }
@@ -158,10 +158,12 @@ func (l *language) inspect(text string, knownNames []string) (*expression, ast.N
 	}
 
 	uses := usage.uses()
+	tooCostly := costMistakes(&tree.Node)
 	warnings := backslashWarnings(text, &tree.Node, uses)
 	comparisons := &comparisonRewriter{fieldKinds: l.fieldKinds}
 	ast.Walk(&tree.Node, comparisons)
 	return &expression{
+		tooCostly:         tooCostly,
 		neverTrue:         append(comparisons.neverTrue, patternMistakes(&tree.Node)...),
 		warnings:          append(warnings, comparisons.warnings...),
 		guesses:           comparisons.guesses,

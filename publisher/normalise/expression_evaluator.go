@@ -3,7 +3,6 @@ package normalise
 import (
 	"cmp"
 	"fmt"
-	"strings"
 
 	"github.com/expr-lang/expr/vm"
 
@@ -15,7 +14,6 @@ import (
 type evaluator struct {
 	cfg      *Config
 	vm       vm.VM
-	budget   budget
 	omitsID  bool // no expression reads the alert's ID, whose formatting allocates memory
 	alertEnv mappingFields
 	entryEnv entryMappingFields // used instead of alertEnv for SCOM events
@@ -26,7 +24,7 @@ type evaluator struct {
 
 func (l *language) newEvaluator(cfg *Config) *evaluator {
 	ev := &evaluator{cfg: cfg}
-	ev.vm.MemoryBudget = maxCreatedBytes // the VM's default would refuse what budget allows
+	ev.vm.MemoryBudget = memoryBudget
 	for field := range l.rowType.Fields() {
 		ev.filterFieldNames = append(ev.filterFieldNames, field.Tag.Get("expr"))
 	}
@@ -104,14 +102,9 @@ func (ev *evaluator) loadAlert(a *alert.Alert, host, group string) {
 	}
 }
 
-// run evaluates an expression with a new budget.
 func (ev *evaluator) run(x *expression, env any) (any, error) {
-	ev.budget = budget{operands: ev.budget.operands[:0]}
-	ev.alertEnv.budget = &ev.budget
-	ev.entryEnv.budget = &ev.budget
 	out, err := ev.vm.Run(x.program, env)
 	clear(ev.vm.Variables) // they may be large
-	clear(ev.budget.operands)
 	return out, err
 }
 
@@ -136,9 +129,6 @@ func (ev *evaluator) evalMapping(x *expression) (any, error) {
 	}
 	if !resultFits(out, ev.mappingEnv) {
 		return nil, errMemory
-	}
-	if s, is := out.(string); is && ev.budget.createdBytes > maxResultBytes {
-		return strings.Clone(s), nil // a slice of a large text would keep all of it in memory
 	}
 	return out, nil
 }

@@ -55,8 +55,6 @@ type fields struct {
 	ManagementPack  string    `expr:"managementPack"`
 	TargetClass     string    `expr:"targetClass"`
 	Knowledge       string    `expr:"knowledge"`
-
-	budget *budget
 }
 
 // mappingFields is the environment of a Mapping on alerts.

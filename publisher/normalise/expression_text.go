@@ -45,8 +45,7 @@ func trimSlices(root *ast.Node) {
 	})
 }
 
-// trimPartialCharacters reads only the ends of a text, so it needs no charge to the budget. It
-// returns a list unchanged.
+// trimPartialCharacters returns a list unchanged.
 func trimPartialCharacters(slice any) any {
 	text, isText := slice.(string)
 	if !isText {

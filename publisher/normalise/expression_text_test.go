@@ -36,12 +36,11 @@ func TestTruncateCutsAtACharacter(t *testing.T) {
 
 func TestTruncateReportsItsMisuse(t *testing.T) {
 	for text, want := range map[string]string{
-		`truncate`:                                      "a fixed text needs single quotes",
-		`truncate(description)`:                         "not enough arguments",
-		`truncate(3, description)`:                      "cannot use int",
-		`truncate(fromJSON('null'), 3)`:                 "needs a text and a whole number",
-		`truncate(description, fromJSON('1.5'))`:        "needs a text and a whole number",
-		`map(1..9000, truncate(description, 50000))[0]`: "budget exceeded",
+		`truncate`:                               "a fixed text needs single quotes",
+		`truncate(description)`:                  "not enough arguments",
+		`truncate(3, description)`:               "cannot use int",
+		`truncate(fromJSON('null'), 3)`:          "needs a text and a whole number",
+		`truncate(description, fromJSON('1.5'))`: "needs a text and a whole number",
 	} {
 		_, err := evaluateOnDescription(text, strings.Repeat("x", 60_000))
 		if err == nil || !strings.Contains(err.Error(), want) {

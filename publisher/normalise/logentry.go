@@ -38,8 +38,6 @@ type entryFields struct {
 	ManagementGroup string    `expr:"managementGroup"`
 	TimeAdded       time.Time `expr:"timeAdded"`
 	TimeGenerated   time.Time `expr:"timeGenerated"`
-
-	budget *budget
 }
 
 // entryMappingFields is the environment of a Mapping on SCOM events.

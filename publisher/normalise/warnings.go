@@ -33,7 +33,9 @@ func (n *Normaliser) Warnings() []Warning {
 
 // warningsFor returns the findings from compiling the expression, as warnings about the setting key.
 func (x *expression) warningsFor(key string) []Warning {
-	warnings := lists.Map(x.neverTrue, func(err error) Warning { return Warning{Key: key, Text: err.Error(), Invalid: true} })
+	warnings := lists.Map(slices.Concat(x.tooCostly, x.neverTrue), func(err error) Warning {
+		return Warning{Key: key, Text: err.Error(), Invalid: true}
+	})
 	for _, text := range x.warnings {
 		warnings = append(warnings, Warning{Key: key, Text: text})
 	}
