@@ -132,8 +132,7 @@ func TestAFollowerThatIsCutOffSaysWhoLeads_Slow(t *testing.T) {
 				_, out := runCommand(follower, "status")
 				return namesLeader(html.UnescapeString(page), leader) && namesLeader(out, leader)
 			})
-			if log := readFile(follower, "log")[before:]; wordingtest.HasExplanation(log, wording.NotDelivering) ||
-				wordingtest.HasExplanation(log, wording.NotDeliveringAtTimes) {
+			if log := readFile(follower, "log")[before:]; wordingtest.HasExplanation(log, wording.NotDelivering) {
 				t.Errorf("while n1 delivers, the follower has logged\n%s", log)
 			}
 			l.heal()

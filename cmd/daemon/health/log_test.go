@@ -3,7 +3,6 @@ package health
 import (
 	"bytes"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -33,7 +32,7 @@ func newDiary(leading bool) *diary {
 		calm: finding{Key: deliveringKey, text: "Delivering."},
 		role: Assessment{leading: leading, leader: "a"},
 	}
-	d.log = hclog.New(&hclog.LoggerOptions{Output: &d.out, DisableTime: true})
+	d.FindingLogger = *NewFindingLogger(hclog.New(&hclog.LoggerOptions{Output: &d.out, DisableTime: true}))
 	d.pass(10)
 	d.out.Reset()
 	return d
@@ -124,79 +123,6 @@ func TestAnOutageIsALineAtEachChange(t *testing.T) {
 	)
 }
 
-// What flaps is told now and then, with how often; once it has calmed down the next change is told at once again.
-func TestWhatFlapsIsCounted(t *testing.T) {
-	for name, c := range map[string]struct{ down, up int }{"for a moment": {2, 4}, "for a while": {20, 20}, "for minutes": {100, 200}} {
-		d := newDiary(true)
-		var lines []string
-		for began := d.now; d.now.Sub(began) < 6*time.Hour; {
-			said := d.pass(c.down, lamAway(503, 1)) // in which nothing is told twice
-			said += d.pass(c.up)
-			lines = append(lines, strings.Split(strings.TrimSpace(said), "\n")...)
-		}
-		n, last := 0, ""
-		for _, line := range lines {
-			if line != "" {
-				n, last = n+1, line
-			}
-		}
-		if n < 10 || n > 24 || !strings.Contains(last, "times=") {
-			t.Errorf("%s: %d lines in six hours, want some 15, the last with a count: %s", name, n, last)
-		}
-		d.pass(3600)
-		if got := d.pass(10, lamAway(503, 1)); strings.Count(got, "\n") != 1 {
-			t.Errorf("%s: an hour later it is told as %q", name, got)
-		}
-		if got := d.pass(10); strings.Count(got, "\n") != 1 || !wordingtest.HasExplanation(got, wording.DeliveringAgain) {
-			t.Errorf("%s: then its end is told as %q", name, got)
-		}
-	}
-}
-
-// believed is what somebody believes who reads the last line about the LAM: "works", "fails", "varies"; empty: there is none.
-func believed(before, said string) string {
-	for line := range strings.Lines(said) {
-		switch {
-		case wordingtest.HasExplanation(line, wording.NotDeliveringAtTimes):
-			before = "varies"
-		case wordingtest.HasExplanation(line, wording.NotDelivering):
-			before = "fails"
-		case wordingtest.HasExplanation(line, wording.DeliveringAgain), wordingtest.HasExplanation(line, wording.Brief):
-			before = "works"
-		}
-	}
-	return before
-}
-
-// However soon an outage follows the one before, and whatever its rhythm: within 30 seconds the log says that something fails, and its
-// last line is not false for longer. That costs few lines.
-func TestTheLastLineIsTrue(t *testing.T) {
-	r := rand.New(rand.NewPCG(17, 2026))
-	for round := range 16 {
-		d := newDiary(true)
-		says, lines := "", 0
-		longest := []int{4, 30, 120, 900}[round%4]
-		for began := d.now; d.now.Sub(began) < 6*time.Hour; {
-			for i, found := range [][]finding{{lamAway(503, 1)}, nil} {
-				wrong := 0
-				for range 1 + r.IntN(longest) {
-					said := d.pass(1, found...)
-					says, lines = believed(says, said), lines+strings.Count(said, "\n")
-					if wrong++; says == "varies" || says == []string{"fails", "works"}[i] || says == "" && i == 1 {
-						wrong = 0
-					}
-					if wrong > 30 {
-						t.Fatalf("round %d: for %d s the log says that it %s", round, wrong, says)
-					}
-				}
-			}
-		}
-		if limit := 6 * 24; lines > limit {
-			t.Errorf("round %d, states of up to %d s: %d lines in six hours, want at most %d", round, longest, lines, limit)
-		}
-	}
-}
-
 // An outage right after one that has ended is told as soon as any other.
 func TestAnOutageRightAfterAnotherIsTold(t *testing.T) {
 	d := newDiary(true)
@@ -204,32 +130,8 @@ func TestAnOutageRightAfterAnotherIsTold(t *testing.T) {
 	checkSteps(t,
 		step{d.pass(60, lamAway(503, 1)), down}, step{d.pass(10), up},
 		step{d.pass(4, lamAway(503, 1)), down}, step{d.pass(10), up},
-		step{d.pass(4, lamAway(503, 1)), line("ERROR", wording.NotDeliveringAtTimes, "LAM one answers 503", "fix it")}, step{d.pass(10), logged{}},
-		step{d.pass(150, lamAway(503, 1)), down}, // longer than any before
+		step{d.pass(1, lamAway(503, 1)), logged{}}, step{d.pass(10), line("WARN", wording.Brief, "LAM one answers 503")},
 	)
-}
-
-// A cause that goes to and fro between two forms is told in both, and again when one of them stays.
-func TestTwoFormsInTurnAreFewLines(t *testing.T) {
-	d := newDiary(true)
-	lines := 0
-	for range 60 {
-		lines += strings.Count(d.pass(30, lamAway(503, 1))+d.pass(30, lamAway(401, 1)), "\n")
-	}
-	if lines < 2 || lines > 6 {
-		t.Errorf("%d lines in an hour", lines)
-	}
-	if got := d.pass(600, lamAway(503, 1)); strings.Count(got, "\n") != 1 || !strings.Contains(got, "503") {
-		t.Errorf("once it stays: got %q", got)
-	}
-}
-
-// What has ended by a handover has its end in the new leader's log.
-func TestAnOutageThatEndsByAHandoverHasAnEnd(t *testing.T) {
-	d := newDiary(false)
-	began := d.now.Add(-27 * time.Minute)
-	d.role = Assessment{leading: true, leader: "a", inherited: []finding{{Key: scomKey("x"), level: v1.Stopped, since: began, endedLogText: "SCOM is back"}}}
-	checkSteps(t, step{d.pass(60), line("INFO", wording.DeliveringAgain, "SCOM is back", "27m1s", "since="+began.Format(time.RFC3339))})
 }
 
 // The next leader does not speak of itself as of another one, and says that it delivers.
@@ -370,25 +272,6 @@ func TestATimeIsSaidOnceWhereTheZoneIsUTC(t *testing.T) {
 		time.Local = zone
 		if got := verdictText(finding{level: v1.Stopped, text: "x", since: now}); got != wording.NotDelivering.Fill(wording.Facts{Time: want, Detail: "x"}) {
 			t.Errorf("%s: got %q, want %q", zone, got, want)
-		}
-	}
-}
-
-// What comes in bursts, with some minutes of quiet and some of outage between them, fills no screen in an hour either.
-func TestBurstsAreFewLines(t *testing.T) {
-	r := rand.New(rand.NewPCG(24, 2026))
-	for round := range 10 {
-		d, lines := newDiary(true), 0
-		for began := d.now; d.now.Sub(began) < 6*time.Hour; {
-			for range 2 + r.IntN(6) {
-				lines += strings.Count(d.pass(4+r.IntN(30), lamAway(503, 1)), "\n")
-				lines += strings.Count(d.pass(4+r.IntN(10)), "\n")
-			}
-			lines += strings.Count(d.pass(300+r.IntN(200), lamAway(503, 1)), "\n")
-			lines += strings.Count(d.pass(300+r.IntN(200)), "\n")
-		}
-		if lines > 60 {
-			t.Errorf("round %d: %d lines in six hours, want at most 60", round, lines)
 		}
 	}
 }

@@ -10,8 +10,6 @@ const (
 	DeliveringBut            Phrase = "phrase: delivering but"
 	Also                     Phrase = "phrase: also"
 	WhatToDo                 Phrase = "phrase: what to do"
-	Recurring                Phrase = "phrase: recurring"
-	NotDeliveringAtTimes     Phrase = "phrase: not delivering at times"
 	StillDown                Phrase = "phrase: still down"
 	Brief                    Phrase = "phrase: brief"
 	Over                     Phrase = "phrase: over"
