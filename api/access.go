@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -215,25 +214,11 @@ func operatorLabel(name, authorization string) string {
 }
 
 // isCrossOrigin reports whether a browser sent the request on behalf of another site's page. The
-// command line sends neither of the headers that are checked.
+// command line sends none of the headers that are checked.
 func isCrossOrigin(r *http.Request) bool {
-	if !slices.Contains([]string{"", "none", "same-origin"}, strings.ToLower(r.Header.Get("Sec-Fetch-Site"))) {
-		return true
-	}
-	for _, origin := range r.Header.Values("Origin") {
-		u, err := url.Parse(origin)
-		if err != nil || u.Host == "" ||
-			!strings.EqualFold(trimDefaultPort(u.Host, u.Scheme), trimDefaultPort(r.Host, u.Scheme)) {
-			return true
-		}
-	}
-	return false
-}
-
-// trimDefaultPort removes the scheme's default port, which browsers leave out.
-func trimDefaultPort(host, scheme string) string {
-	defaultPorts := map[string]string{"http": ":80", "https": ":443"}
-	return strings.TrimSuffix(host, defaultPorts[scheme])
+	// The check passes every GET, but a form's preview makes the node query SCOM.
+	asPost := &http.Request{Method: http.MethodPost, Host: r.Host, URL: r.URL, Header: r.Header}
+	return new(http.CrossOriginProtection).Check(asPost) != nil
 }
 
 // isForwarded reports whether the request has a header that proxies add.

@@ -112,15 +112,15 @@ func TestStrangersTakeBoundedMemory(t *testing.T) {
 		for i := range 5 * maxLimitedAddresses {
 			s.allow(fmt.Sprintf("10.0.%d.%d:1", i/250, i%250))
 		}
-		if got := len(s.drainedAt); got > maxLimitedAddresses+1 {
+		if got := len(s.byNetwork); got > maxLimitedAddresses+1 {
 			t.Errorf("%d are remembered, want at most %d", got, maxLimitedAddresses+1)
 		}
 		if s.allow("10.9.9.9:1") {
 			t.Error("beyond the limit each has a measure of its own")
 		}
 		synctest.Sleep(invalidBurst * invalidRefillInterval)
-		if !s.allow("10.9.9.9:1") || len(s.drainedAt) > 2 {
-			t.Errorf("later %d are remembered", len(s.drainedAt))
+		if !s.allow("10.9.9.9:1") || len(s.byNetwork) > 2 {
+			t.Errorf("later %d are remembered", len(s.byNetwork))
 		}
 		for range invalidBurst {
 			s.allow("[2001:db8::1]:1")

@@ -44,7 +44,7 @@ func codesOf(t *testing.T, page string) []string {
 // submit sends a form as a browser on the node's machine does.
 func submit(h http.Handler, fields url.Values, change ...func(*http.Request)) *httptest.ResponseRecorder {
 	form := []func(*http.Request){
-		header("Content-Type", "application/x-www-form-urlencoded"), header("Origin", "http://localhost:8085"), header("Sec-Fetch-Site", "same-origin"),
+		header("Content-Type", "application/x-www-form-urlencoded"), header("Origin", "http://localhost:8085"),
 	}
 	return send(h, "POST", "/maintenance", fields.Encode(), append(form, change...)...)
 }

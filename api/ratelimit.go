@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
 )
 
 // Rate limits for malformed and unauthorised requests.
@@ -25,16 +27,12 @@ const (
 // how much a faulty or hostile client can write to the log. It never affects a valid request. It is
 // safe for concurrent use.
 type invalidLimiter struct {
-	createdAt time.Time // times count from here, on the monotonic clock
-
-	mu sync.Mutex // guards drainedAt
-	// drainedAt holds, for each network, the time at which its leaky bucket is empty again. A time
-	// in the past is equivalent to no entry.
-	drainedAt map[string]time.Duration
+	mu        sync.Mutex // guards byNetwork
+	byNetwork map[string]*rate.Limiter
 }
 
 func newInvalidLimiter() *invalidLimiter {
-	return &invalidLimiter{createdAt: time.Now(), drainedAt: map[string]time.Duration{}}
+	return &invalidLimiter{byNetwork: map[string]*rate.Limiter{}}
 }
 
 // allow counts an invalid request, and reports whether it is within the limit.
@@ -43,20 +41,16 @@ func (l *invalidLimiter) allow(remoteAddr string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	now := time.Since(l.createdAt)
-	if _, known := l.drainedAt[key]; !known && len(l.drainedAt) >= maxLimitedAddresses {
-		maps.DeleteFunc(l.drainedAt, func(_ string, drained time.Duration) bool { return drained <= now })
-		if len(l.drainedAt) >= maxLimitedAddresses {
+	if l.byNetwork[key] == nil && len(l.byNetwork) >= maxLimitedAddresses {
+		maps.DeleteFunc(l.byNetwork, func(_ string, limit *rate.Limiter) bool { return limit.Tokens() >= invalidBurst })
+		if len(l.byNetwork) >= maxLimitedAddresses {
 			key = "all others"
 		}
 	}
-
-	drained := max(l.drainedAt[key], now) + invalidRefillInterval
-	if drained > now+invalidBurst*invalidRefillInterval {
-		return false
+	if l.byNetwork[key] == nil {
+		l.byNetwork[key] = rate.NewLimiter(rate.Every(invalidRefillInterval), invalidBurst)
 	}
-	l.drainedAt[key] = drained
-	return true
+	return l.byNetwork[key].Allow()
 }
 
 // clientNetwork returns the key by which a client is limited: its IPv4 address, or the /64 prefix
