@@ -69,27 +69,20 @@ func AddDestination(text []byte, typeName, name string) (*EntryBuilder, error) {
 
 // appendTo adds an empty entry to the named list, on a line of its own.
 func (n *EntryBuilder) appendTo(name string) {
-	v := ensureMember(&n.root, name)
+	v := EnsureMember(&n.root, name)
 	list, isList := v.Value.(*hujson.Array)
 	if !isList {
 		list = &hujson.Array{}
 		v.Value = list
 	}
 
-	// Comments at the end of the list are about the last entry, and stay behind that entry.
-	comments, closing := cutTrailingSpace(list.AfterExtra)
-	if !slices.Contains(closing, '\n') {
-		closing = n.lineBreak(entryDepth - 1)
-	}
-
 	n.path = fmt.Sprintf("%s[%d]", name, len(list.Elements))
-	entry := hujson.Value{BeforeExtra: slices.Concat(comments, n.lineBreak(entryDepth)), Value: &hujson.Object{}}
-	if hasTrailingComma(list) {
-		entry.AfterExtra = hujson.Extra{}
+	n.entry = AppendElement(list, &hujson.Object{})
+	comments, _ := cutTrailingSpace(n.entry.BeforeExtra)
+	n.entry.BeforeExtra = slices.Concat(comments, n.lineBreak(entryDepth))
+	if !slices.Contains(list.AfterExtra, '\n') {
+		list.AfterExtra = n.lineBreak(entryDepth - 1)
 	}
-	list.Elements = append(list.Elements, entry)
-	list.AfterExtra = closing
-	n.entry = &list.Elements[len(list.Elements)-1]
 }
 
 // entryDepth is the number of brackets around an entry: those of the settings, and of its list.
@@ -165,7 +158,7 @@ func (n *EntryBuilder) IsSecret(path string) bool {
 func (n *EntryBuilder) Set(path, value string) {
 	v := n.entry
 	for _, name := range strings.SplitN(path, ".", 2) {
-		v = ensureMember(v, name)
+		v = EnsureMember(v, name)
 	}
 	v.Value = hujson.String(value)
 	if k, known := findKey(n.keys, path); known {

@@ -1,9 +1,7 @@
 package settings
 
 import (
-	"bytes"
 	"cmp"
-	"regexp"
 	"slices"
 
 	"github.com/tailscale/hujson"
@@ -55,60 +53,7 @@ func textOf(value *hujson.Value) string {
 func removeEntries(list *hujson.Value, selected func(entry *hujson.Value) bool) {
 	for i, entry := range slices.Backward(arrayElements(list)) {
 		if selected(entry) {
-			removeElement(list.Value.(*hujson.Array), i)
+			RemoveElement(list.Value.(*hujson.Array), i)
 		}
 	}
-}
-
-// hasTrailingComma reports whether a comma follows the last element. hujson writes that comma if
-// the element's AfterExtra is not nil.
-func hasTrailingComma(list *hujson.Array) bool {
-	return len(list.Elements) > 0 && list.Elements[len(list.Elements)-1].AfterExtra != nil
-}
-
-// removeElement keeps the comments around the element, and adds no trailing comma to plain JSON.
-func removeElement(list *hujson.Array, index int) {
-	removed := list.Elements[index]
-	trailingComma := hasTrailingComma(list)
-	list.Elements = slices.Delete(list.Elements, index, index+1)
-
-	if index < len(list.Elements) {
-		next := &list.Elements[index]
-		next.BeforeExtra = closeGap(removed.BeforeExtra, slices.Concat(removed.AfterExtra, next.BeforeExtra))
-		return
-	}
-
-	list.AfterExtra = closeGap(removed.BeforeExtra, slices.Concat(removed.AfterExtra, list.AfterExtra))
-	if len(bytes.Trim(list.AfterExtra, " \t")) == 0 {
-		list.AfterExtra = nil
-	}
-	if index == 0 {
-		return
-	}
-
-	last := &list.Elements[index-1]
-	if trailingComma {
-		last.AfterExtra = append(hujson.Extra{}, last.AfterExtra...)
-		return
-	}
-	list.AfterExtra = slices.Concat(last.AfterExtra, list.AfterExtra)
-	last.AfterExtra = nil
-}
-
-// restOfLine matches blanks and whole comments up to the end of the first line.
-var restOfLine = regexp.MustCompile(`^[ \t]*(/\*([^*\n]|\*+[^*/\n])*\*+/[ \t]*)*(//[^\n]*)?\r?\n`)
-
-// closeGap joins the comments and white space that were before and after a removed element.
-// If the element had its lines to itself, they go completely.
-func closeGap(before, after hujson.Extra) hujson.Extra {
-	unindented := bytes.TrimRight(before, " \t")
-	beganLine := bytes.HasSuffix(unindented, []byte("\n"))
-	rest := restOfLine.Find(after)
-	switch {
-	case beganLine && rest != nil:
-		return slices.Concat(unindented, after[len(rest):])
-	case rest != nil:
-		return slices.Concat(unindented, after)
-	}
-	return slices.Concat(before, bytes.TrimLeft(after, " \t"))
 }

@@ -2,7 +2,6 @@ package settings
 
 import (
 	"bytes"
-	"slices"
 
 	"github.com/tailscale/hujson"
 )
@@ -53,45 +52,4 @@ func kindOf(v *hujson.Value) hujson.Kind {
 		return 'n'
 	}
 	return v.Value.Kind()
-}
-
-// ensureMember returns the named member of the object v. A missing member is added at the end,
-// indented like the last member.
-func ensureMember(v *hujson.Value, name string) *hujson.Value {
-	if m := objectMembers(v)[name]; m != nil {
-		return m
-	}
-
-	obj, ok := v.Value.(*hujson.Object)
-	if !ok {
-		obj = &hujson.Object{}
-		v.Value = obj
-	}
-
-	added := hujson.ObjectMember{
-		Name:  hujson.Value{Value: hujson.String(name)},
-		Value: hujson.Value{BeforeExtra: []byte(" "), Value: hujson.Literal("null")},
-	}
-	if n := len(obj.Members); n > 0 {
-		last := obj.Members[n-1]
-		// Comments at the end of the object are about the last member, and stay behind that member.
-		comments, closing := cutTrailingSpace(obj.AfterExtra)
-		_, indent := cutTrailingSpace(last.Name.BeforeExtra)
-		if len(comments) > 0 && !bytes.Contains(indent, []byte("\n")) {
-			indent = closing // ends a line comment
-		}
-		added.Name.BeforeExtra = slices.Concat(comments, indent)
-		obj.AfterExtra = closing
-		if last.Value.AfterExtra != nil {
-			added.Value.AfterExtra = hujson.Extra{} // a trailing comma
-		}
-	}
-	obj.Members = append(obj.Members, added)
-	return &obj.Members[len(obj.Members)-1].Value
-}
-
-// cutTrailingSpace splits off the white space at the end of e.
-func cutTrailingSpace(e hujson.Extra) (before, space []byte) {
-	before = bytes.TrimRight(e, " \t\r\n")
-	return before, e[len(before):]
 }

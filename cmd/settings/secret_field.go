@@ -182,7 +182,7 @@ func WithSecrets(text []byte, fields []SecretField) []byte {
 	for _, p := range fields {
 		v := p.entryIn(&root)
 		for _, name := range p.path {
-			v = ensureMember(v, name)
+			v = EnsureMember(v, name)
 		}
 		v.Value = hujson.String(p.Reference)
 	}

@@ -27,17 +27,12 @@ func AddServers(text []byte, scom, moog []string) ([]byte, error) {
 		if !ok {
 			return nil, fmt.Errorf("%s is not a list", list)
 		}
-		before := hujson.Extra("\n")
-		if n := len(arr.Elements); n > 0 {
-			before = indentOf(arr.Elements[n-1].BeforeExtra)
-		}
 		for _, e := range elements {
 			element, err := hujson.Parse([]byte(e))
 			if err != nil {
 				return nil, fmt.Errorf("add to %s: %w", list, err)
 			}
-			element.BeforeExtra = before
-			arr.Elements = append(arr.Elements, element)
+			settings.AppendElement(arr, element.Value)
 		}
 	}
 	return v.Pack(), nil

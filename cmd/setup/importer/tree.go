@@ -1,11 +1,12 @@
 package importer
 
 import (
-	"bytes"
 	"fmt"
 	"strings"
 
 	"github.com/tailscale/hujson"
+
+	"scomconnector/cmd/settings"
 )
 
 // location is where a key is in the syntax tree.
@@ -82,20 +83,12 @@ func (im *importer) set(path, value string) error {
 		}
 		parentValue = p.value
 	}
-	obj, ok := parentValue.Value.(*hujson.Object)
-	if !ok || strings.ContainsAny(name, "[]") {
+	if parentValue.Value.Kind() != '{' || strings.ContainsAny(name, "[]") {
 		return fmt.Errorf("answer for %s: %s has no such place", path, im.file)
 	}
 
-	before := hujson.Extra("\n")
-	if n := len(obj.Members); n > 0 {
-		before = indentOf(obj.Members[n-1].Name.BeforeExtra)
-	}
-	obj.Members = append(obj.Members, hujson.ObjectMember{
-		Name:  hujson.Value{BeforeExtra: before, Value: hujson.String(name)},
-		Value: hujson.Value{BeforeExtra: hujson.Extra(" "), Value: hujson.String(value)},
-	})
-	// Rebuild the index, because append may have moved the members that it points to.
+	settings.EnsureMember(parentValue, name).Value = hujson.String(value)
+	// Rebuild the index, because the new member may have moved those that it points to.
 	clear(im.locations)
 	im.index("", im.root)
 	return nil
@@ -107,13 +100,4 @@ func splitKeyPath(path string) (parent, name string, nested bool) {
 		return "", path, false
 	}
 	return parent, name, true
-}
-
-// indentOf returns a line break and the indentation with which e ends, without e's comments.
-func indentOf(e hujson.Extra) hujson.Extra {
-	last := e[bytes.LastIndexByte(e, '\n')+1:]
-	if len(bytes.TrimSpace(last)) > 0 {
-		last = nil
-	}
-	return append(hujson.Extra("\n"), last...)
 }

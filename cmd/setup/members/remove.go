@@ -25,7 +25,7 @@ func NodeFileWithout(n *settings.Node, nodeID string) ([]byte, error) {
 		return nil, err
 	}
 	list := f.root.Find("/Members").Value.(*hujson.Array) // the file was loaded without faults
-	list.Elements = slices.Delete(list.Elements, i, i+1)
+	settings.RemoveElement(list, i)
 	return f.text(), f.check(n)
 }
 
