@@ -102,10 +102,11 @@ var errCannotDownload = errors.New("cannot download a tool")
 
 // runTool runs a Go program, given as PACKAGE@VERSION. That keeps the tool's dependencies out of
 // go.mod, where they would raise the versions of the product's dependencies.
-func runTool(ctx context.Context, tool string, args ...string) error {
+func runTool(ctx context.Context, tool string, variables []string, args ...string) error {
 	cmd := exec.CommandContext(ctx, "go", append([]string{"run", tool}, args...)...)
 	// As in compile, to share the build cache.
 	cmd.Env = append(os.Environ(), "GOFLAGS=-trimpath", "CGO_ENABLED=0", "GOOS=", "GOARCH=")
+	cmd.Env = append(cmd.Env, variables...)
 	out, err := cmd.CombinedOutput()
 	switch {
 	case err == nil:

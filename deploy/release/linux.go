@@ -4,106 +4,37 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
-	"path"
 	"path/filepath"
 	"runtime"
-	"strings"
-	"time"
 
 	"scomconnector/deploy/service"
 )
 
 // nfpm is the tool that builds debs and rpms.
-const nfpm = "github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.1"
+const nfpm = "github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2"
 
-// nfpmConfig is the needed part of nfpm's configuration. It is written as JSON, which nfpm's YAML
-// parser accepts.
-type nfpmConfig struct {
-	Name        string            `json:"name"`
-	Arch        string            `json:"arch"`
-	Platform    string            `json:"platform"`
-	Version     string            `json:"version"`
-	Schema      string            `json:"version_schema"`
-	Release     string            `json:"release"`
-	Section     string            `json:"section"`
-	Priority    string            `json:"priority"`
-	Maintainer  string            `json:"maintainer"`
-	Description string            `json:"description"`
-	License     string            `json:"license"`
-	MTime       time.Time         `json:"mtime"`
-	NoGlobbing  bool              `json:"disable_globbing"`
-	Depends     []string          `json:"depends"`
-	Scripts     map[string]string `json:"scripts"`
-	Contents    []packageFile     `json:"contents"`
-	RPM         map[string]string `json:"rpm"`
-}
-
-type packageFile struct {
-	Source string   `json:"src"`
-	To     string   `json:"dst"`
-	Info   fileInfo `json:"file_info"`
-}
-
-type fileInfo struct {
-	Mode  fs.FileMode `json:"mode"`
-	MTime time.Time   `json:"mtime"`
-}
-
-const docDir = "/usr/share/doc/scomconnector"
-
-// add puts a file into the package.
-func (r *nfpmConfig) add(source, to string, mode fs.FileMode) {
-	r.Contents = append(r.Contents, packageFile{Source: source, To: to, Info: fileInfo{Mode: mode, MTime: r.MTime}})
-}
-
-// linuxPackage builds a deb or an rpm, and returns its name.
+// linuxPackage builds a deb or an rpm as linux/nfpm.yaml describes it, and returns its name.
 func (b *build) linuxPackage(ctx context.Context, kind string, entries []entry) (string, error) {
-	const summary = "Forwards Microsoft SCOM alerts to Moogsoft and other destinations"
-	config := nfpmConfig{
-		Name:       "scomconnector",
-		Arch:       b.arch,
-		Platform:   "linux",
-		Version:    packageVersion(b.version),
-		Schema:     "none",
-		Release:    "1",
-		Section:    "net",
-		Priority:   "optional",
-		Maintainer: "scomconnector <root@localhost>",
-		License:    projectLicense,
-		MTime:      b.modTime,
-		NoGlobbing: true,
-		Description: summary + "\nSupports pagers, chats, ticket systems, log tables and webhooks,\n" +
-			"and closes alerts in SCOM on request.\nRuns as one node, or as a cluster with automatic failover.",
-		Scripts: map[string]string{},
-		RPM:     map[string]string{"buildhost": "localhost", "summary": summary},
-	}
-	useraddProvider := map[string]string{"deb": "passwd", "rpm": "/usr/sbin/useradd"}
-	config.Depends = []string{useraddProvider[kind]}
-	for _, script := range []string{"postinstall", "preremove", "postremove"} {
-		config.Scripts[script] = path.Join("deploy/release/linux", script+".sh")
-	}
-	if err := b.addPackageFiles(ctx, &config, kind, entries); err != nil {
-		return "", err
-	}
-
-	text, err := json.Marshal(config)
+	stage, err := os.MkdirTemp(b.tempDir, kind)
 	if err != nil {
 		return "", err
 	}
-	configFile := filepath.Join(b.tempDir, kind+".yaml")
-	if err := os.WriteFile(configFile, text, 0o600); err != nil {
+	if err := b.stageLinuxFiles(ctx, stage, entries); err != nil {
 		return "", err
 	}
 
-	name := packageName(kind, config.Version, b.arch)
-	return name, runTool(ctx, nfpm, "package", "--config", configFile, "--packager", kind, "--target",
-		filepath.Join(b.out, name))
+	version := packageVersion(b.version)
+	name := packageName(kind, version, b.arch)
+	variables := []string{
+		"ARCH=" + b.arch, "VERSION=" + version, "PROGRAM=" + b.program, "STAGE=" + stage,
+		fmt.Sprint("SOURCE_DATE_EPOCH=", b.modTime.Unix()),
+	}
+	return name, runTool(ctx, nfpm, variables,
+		"package", "--config", "deploy/release/linux/nfpm.yaml", "--packager", kind, "--target", filepath.Join(b.out, name))
 }
 
 // packageName returns the conventional file name of a deb or an rpm.
@@ -115,59 +46,39 @@ func packageName(kind, version, arch string) string {
 		version, map[string]string{"amd64": "x86_64", "arm64": "aarch64"}[arch])
 }
 
-// addPackageFiles adds the files of the archive to the package, and the generated ones: the systemd
-// unit, the man pages, the shell completions and the bill of materials.
-func (b *build) addPackageFiles(ctx context.Context, config *nfpmConfig, kind string, entries []entry) error {
+// stageLinuxFiles writes the documents of the archive into the folder stage, and the generated files: the
+// systemd unit, the shell completions, the man pages and the bill of materials.
+func (b *build) stageLinuxFiles(ctx context.Context, stage string, entries []entry) (err error) {
+	files := map[string][]byte{"unit": []byte(service.PackagedUnitText())}
 	for _, e := range entries {
 		if e.isExecutable {
-			config.add(e.path, service.PackagedProgram, 0o755)
 			continue
 		}
-		config.add(e.path, path.Join(docDir, e.name), 0o644)
-	}
-	config.add("LICENSE", path.Join(docDir, "copyright"), 0o644)
-
-	zshDir := map[string]string{"deb": "vendor-completions", "rpm": "site-functions"}
-	generated := []struct {
-		to   string
-		text func() ([]byte, error)
-	}{
-		{service.PackagedUnitFile, func() ([]byte, error) { return []byte(service.PackagedUnitText()), nil }},
-		{"/usr/share/bash-completion/completions/scomconnector", func() ([]byte, error) {
-			return b.programOutput(ctx, "completion", "bash")
-		}},
-		{"/usr/share/zsh/" + zshDir[kind] + "/_scomconnector", func() ([]byte, error) {
-			return b.programOutput(ctx, "completion", "zsh")
-		}},
-		{"/usr/share/fish/vendor_completions.d/scomconnector.fish", func() ([]byte, error) {
-			return b.programOutput(ctx, "completion", "fish")
-		}},
-		{docDir + "/completion.ps1", func() ([]byte, error) { return b.programOutput(ctx, "completion", "powershell") }},
-	}
-	for _, g := range generated {
-		text, err := g.text()
-		if err != nil {
-			return fmt.Errorf("%s: %w", g.to, err)
-		}
-		file := filepath.Join(b.tempDir, kind+strings.ReplaceAll(g.to, "/", "-"))
-		if err := os.WriteFile(file, text, 0o600); err != nil {
+		if files["doc/"+e.name], err = os.ReadFile(e.path); err != nil {
 			return err
 		}
-		config.add(file, g.to, 0o644)
+	}
+	for _, shell := range []string{"bash", "zsh", "fish", "powershell"} {
+		if files[shell], err = b.programOutput(ctx, "completion", shell); err != nil {
+			return fmt.Errorf("completion for %s: %w", shell, err)
+		}
 	}
 
-	if err := b.addManPages(ctx, config); err != nil {
+	for name, text := range files {
+		file := filepath.Join(stage, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, text, 0o600)); err != nil {
+			return err
+		}
+	}
+	if err := b.writeManPages(ctx, filepath.Join(stage, "man")); err != nil {
 		return fmt.Errorf("man pages: %w", err)
 	}
-
-	bill := filepath.Join(b.tempDir, "sbom.cdx.json")
-	config.add(bill, path.Join(docDir, "sbom.cdx.json"), 0o644)
-	return b.writeSBOM(ctx, bill)
+	return b.writeSBOM(ctx, filepath.Join(stage, "doc", "sbom.cdx.json"))
 }
 
-func (b *build) addManPages(ctx context.Context, config *nfpmConfig) error {
-	dir, err := os.MkdirTemp(b.tempDir, "man")
-	if err != nil {
+// writeManPages creates the folder dir, with each page and its compressed copy.
+func (b *build) writeManPages(ctx context.Context, dir string) error {
+	if err := os.Mkdir(dir, 0o700); err != nil {
 		return err
 	}
 	if _, err := b.programOutput(ctx, "package-man", dir); err != nil {
@@ -184,10 +95,9 @@ func (b *build) addManPages(ctx context.Context, config *nfpmConfig) error {
 		if err != nil {
 			return err
 		}
-		if err := os.WriteFile(file, compressed, 0o600); err != nil {
+		if err := os.WriteFile(file+".gz", compressed, 0o600); err != nil {
 			return err
 		}
-		config.add(file, "/usr/share/man/man1/"+page.Name()+".gz", 0o644)
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ const cyclonedx = "github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.1
 // writeSBOM writes the software bill of materials. It lists only the modules that are linked into
 // the program.
 func (b *build) writeSBOM(ctx context.Context, file string) error {
-	err := runTool(ctx, cyclonedx, "bin", "-json", "-std", "-noserial", "-short-purls", "-version", b.version,
+	err := runTool(ctx, cyclonedx, nil, "bin", "-json", "-std", "-noserial", "-short-purls", "-version", b.version,
 		"-output", file, b.program)
 	if err != nil {
 		return err
