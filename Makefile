@@ -24,7 +24,7 @@ release:
 scomsdk:
 	go run ./deploy/release -scomsdk -out dist
 
-# The README's two pictures, taken from the demo; needs Chromium.
+# The pictures of the README and the manual, taken from the demo; needs Chromium.
 pictures:
 	SCOMCONNECTOR_REAL=1 go test ./test/processes -count 1 -run '^TestTheDemosPageInABrowser' -readme-pictures "$(CURDIR)/docs/images"
 

@@ -42,7 +42,7 @@ func press(t *testing.T, h http.Handler, target string, more url.Values, change 
 	v.Set("code", found[1])
 	maps.Copy(v, more)
 	form := []func(*http.Request){
-		header("Content-Type", "application/x-www-form-urlencoded"), header("Origin", "http://localhost:8085"), header("Sec-Fetch-Site", "same-origin"),
+		header("Content-Type", "application/x-www-form-urlencoded"), header("Origin", "http://localhost:8085"),
 	}
 	return send(h, "POST", u.Path, v.Encode(), append(form, change...)...)
 }
@@ -64,8 +64,8 @@ func TestActsSayWhatWillHappenAndDoIt(t *testing.T) {
 		{"/act/transfer", url.Values{"to": {"secondary"}, "force": {"true"}}, nil,
 			func(n *node) []string { return n.office.got }, "transfer to=secondary force=true by somebody on this machine", "done secondary is the leader.", "page: transfer"},
 		{"/act/retry-request?id=00c0ffee00c0fff0", nil,
-			[]string{"returns to the outbox", "(acknowledge,", "the monitor is unhealthy", "rejects the request and it is parked again"},
-			func(n *node) []string { return n.closes.called }, "retry 00c0ffee00c0fff0", "done Request 00c0ffee00c0fff0 is in the outbox again.",
+			[]string{"waits again", "(acknowledge,", "the monitor is unhealthy", "rejects the request and it is parked again"},
+			func(n *node) []string { return n.closes.called }, "retry 00c0ffee00c0fff0", "done Request 00c0ffee00c0fff0 is waiting for SCOM again.",
 			`page: parked request \"00c0ffee00c0fff0\" put back`},
 		{"/act/remove-request?id=00c0ffee00c0fff0", nil, []string{"removed permanently. Nothing is sent to SCOM.", "continue to disagree"},
 			func(n *node) []string { return n.closes.called }, "discard 00c0ffee00c0fff0", "done Request 00c0ffee00c0fff0 is removed.",

@@ -41,7 +41,7 @@ var (
 		"fix the problems named above and send the text again; nothing was changed")
 	// ErrInvalidRewind means that a cursor cannot be moved to the requested time.
 	ErrInvalidRewind = newStatusError(http.StatusUnprocessableEntity, "the cursor was not moved",
-		"scomconnector cursors show and /api/v1/cursors list the pipelines and how far each can be rewound")
+		"scomconnector cursors show and /api/v1/cursors list the cursors and how far each can be rewound")
 	// ErrNoLeader means that no leader was available for the write. Nothing was changed.
 	ErrNoLeader = newStatusError(http.StatusServiceUnavailable, "the cluster has no leader",
 		"nothing was changed; the status page shows why there is no leader; retry when there is one")

@@ -22,14 +22,14 @@ func (s *server) parkedRequests(w http.ResponseWriter, _ *http.Request) {
 var retryRequestAction = operatorAction{
 	title: "Retry a parked close request", targetFields: []string{"id"}, button: "Retry now",
 	plan: func(s *server, _ v1.Status, f formValues) ([]string, error) {
-		return s.planParkedRequest(f["id"], "returns to the outbox, and the leader sends it to SCOM again.",
+		return s.planParkedRequest(f["id"], "waits again, until the leader has sent it to SCOM.",
 			"If that has not been fixed, SCOM rejects the request and it is parked again.")
 	},
 	do: func(s *server, r *http.Request, _ string, f formValues) (writeResult, error) {
 		return writeResult{
 			auditText: fmt.Sprintf("parked request %q put back into the outbox", human.Clip(f["id"], 64)),
 			outcome: page.Outcome{
-				Text: "Request " + f["id"] + " is in the outbox again.",
+				Text: "Request " + f["id"] + " is waiting for SCOM again.",
 				Next: "Check its state on the System page, under Close requests.",
 			},
 		}, s.deps.Closes.Retry(r.Context(), f["id"])

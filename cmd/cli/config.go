@@ -27,7 +27,7 @@ are never shown. They appear encrypted (sealed:...) or as plain:(hidden), and ap
 password. Without the operator token, the text has neither comments nor sealed values.
 
 A change also updates this node's file, unless you give --url or the file has edits. An outdated file is harmless;
-config show --out FILE refreshes it. Only the pipelines that use a changed setting restart, and their counts start
+config show --out FILE refreshes it. Only the destinations that use a changed setting restart, and their counts start
 again.`,
 	}
 	cmd.AddCommand(

@@ -16,15 +16,15 @@ import (
 func newCursorsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cursors",
-		Short: "show each pipeline's cursor, or rewind it to send alerts again",
-		Long: `A cursor is the time up to which a pipeline has delivered. If a destination has lost alerts, for
+		Short: "show each destination's cursor, or rewind it to send alerts again",
+		Long: `A cursor is the time up to which a destination has all changes. If a destination has lost alerts, for
 example because its database was restored, rewind the cursor to send them again.`,
 	}
 	cmd.AddCommand(
 		readCommand(&cobra.Command{
 			Use:     "show",
 			Aliases: []string{"list"},
-			Short:   "show each pipeline's cursor, and how far it can be rewound",
+			Short:   "show each destination's cursor, and how far it can be rewound",
 			Example: `  scomconnector cursors show`,
 		}, showCursors),
 		newCursorsRewindCommand(),
@@ -34,9 +34,9 @@ example because its database was restored, rewind the cursor to send them again.
 
 func newCursorsRewindCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "rewind [PIPELINE]",
+		Use:   "rewind [CURSOR]",
 		Short: "rewind a cursor, to send alerts again",
-		Long: `Shows what will be sent again, asks for confirmation, and rewinds the cursor to --to; PIPELINE is
+		Long: `Shows what will be sent again, asks for confirmation, and rewinds the cursor to --to; CURSOR is
 needed if there are several. Everything in SCOM that has changed since then is sent again, the oldest first; new
 alerts may wait until that is done. Events keep their signatures. A cursor cannot be moved forward, so nothing is
 skipped. At most 7 days back: by default SCOM deletes resolved alerts after that.
@@ -59,10 +59,10 @@ func showCursors(ctx context.Context, t terminal, n *nodeClient, _ string) error
 		return printJSON(t, v1.CursorList{Cursors: list})
 	}
 	if len(list) == 0 {
-		fmt.Fprintln(t.out, "There is no pipeline yet: the cluster has no settings, or has not begun to poll.")
+		fmt.Fprintln(t.out, "There is no cursor yet: the cluster has no settings, or has not begun to poll.")
 		return nil
 	}
-	w := newTable(t.out, "PIPELINE\tDELIVERED UP TO\tREMEMBERED\tREWOUND\tREWIND LIMIT")
+	w := newTable(t.out, "CURSOR\tDELIVERED UP TO\tREMEMBERED\tREWOUND\tREWIND LIMIT")
 	for _, p := range list {
 		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%s\n", cell(p.Pipeline, 80), formatTime(p.Cursor), p.Remembered,
 			p.Rewinds, formatTime(p.Earliest))

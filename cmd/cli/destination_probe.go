@@ -20,7 +20,7 @@ need not be running.
 With --page, it asks, and then opens a real incident that says it is a test. That pages whoever is on call, whatever
 the Filter and the mutes are. The incident ends after a minute, or at Ctrl-C.
 
-Exit code: 0 if the receiver has accepted a test event, 1 if a failure prevents delivery, 3 if nothing has
+Exit code: 0 if the destination has accepted a test event, 1 if a failure prevents delivery, 3 if nothing has
 failed but no test event was posted or accepted, as at a log table or under a rate limit.`,
 		Example: `  scomconnector destination test ops
   scomconnector destination test on-call --page`,

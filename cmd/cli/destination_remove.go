@@ -17,7 +17,7 @@ func newDestinationRemoveCommand() *cobra.Command {
 		Use:   "remove DESTINATION",
 		Short: "remove a destination on all nodes",
 		Long: `Shows what would change, asks for confirmation, and removes the destination on all nodes, with its LAMs
-and the MuteWindows that name it. Its open alerts stay open at the receiver. A catch-all whose Unless names it gets its
+and the MuteWindows that name it. Its open alerts stay open there. A catch-all whose Unless names it gets its
 alerts from then on, also the open ones. The last destination cannot be removed. config rollback undoes the removal.`,
 		Example: `  scomconnector destination remove ops`,
 	}, removeDestination)

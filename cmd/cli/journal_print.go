@@ -95,7 +95,7 @@ func printJournalJSON(t terminal, pages iter.Seq2[v1.Journal, error]) error {
 func printReport(t terminal, report v1.Report) error {
 	fmt.Fprintf(t.out, "%s (%s)\n\n", report.Period(time.Local), report.From.Local().Format("MST"))
 	if len(report.ByTeam) == 0 {
-		fmt.Fprintln(t.out, "The report counts what pagers, chats and ticket systems were sent, and there are none.")
+		fmt.Fprintln(t.out, "The report counts what pagers and chats were sent, and the tickets. There is no such destination.")
 	}
 
 	for _, team := range report.ByTeam {

@@ -108,7 +108,7 @@ func printMigrationSummary(t terminal, summary daemon.MigrationSummary) {
 	fmt.Fprintf(t.out, "from %s: the last leader was %s, in epoch %d\n",
 		summary.From, orNone(v1.Harmless(summary.Leader)), summary.EpochBefore)
 	for _, p := range summary.Pipelines {
-		fmt.Fprintf(t.out, "  pipeline %s: delivered up to %s; %d alerts remembered, %d parked\n",
+		fmt.Fprintf(t.out, "  %s: delivered up to %s; %d alerts remembered, %d parked\n",
 			v1.Harmless(p.Name), p.Cursor, p.Remembered, p.Parked)
 	}
 	fmt.Fprintf(t.out, "  close requests: %d waiting, %d parked\n", summary.Outbox, summary.ParkedRequests)

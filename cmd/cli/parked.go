@@ -23,7 +23,7 @@ func newParkedCommand() *cobra.Command {
 else continues. This applies to events that a destination rejects, rows from SCOM that cannot be parsed, and close
 requests that SCOM rejects.
 
-If several pipelines have the same KEY, write the pipeline before it, as in alerts/default/KEY. The parked copy is
+If several destinations have the same KEY, write the cursor before it, as in alerts/default/KEY. The parked copy is
 sent for an event, and for an alert that SCOM no longer has. A row that could not be parsed cannot be retried: fix the
 cause, remove the entry, and rewind the cursor if scomconnector trace shows no delivery.`,
 	}
@@ -50,7 +50,7 @@ func newParkedRetryCommand() *cobra.Command {
 		Short: "retry an entry, or all close requests",
 		Long: `Retries the entry, once you have fixed the cause. An alert is read from SCOM again and sent with the
 current Mapping. If the destination rejects it again, it stays parked with the new response. A close request returns
-to the end of the outbox.`,
+to the end of the waiting requests.`,
 		Example: `  scomconnector parked retry 00c0ffee00c0ffee --token-file operator-token`,
 	}
 	all := cmd.Flags().Bool("all", false, "retry all parked close requests, after confirmation")
@@ -194,8 +194,8 @@ func findParked(ctx context.Context, n *nodeClient, key string) (parkedItem, err
 	if len(found) > 1 {
 		first := found[0].event
 		return parkedItem{}, hintedError{
-			err: fmt.Errorf("%d pipelines have an entry with the key %s", len(found), key),
-			hint: fmt.Sprintf("write the pipeline before it, "+
+			err: fmt.Errorf("%d destinations have an entry with the key %s", len(found), key),
+			hint: fmt.Sprintf("write the cursor before it, "+
 				"as in %s/%s", first.Pipeline, first.Key),
 		}
 	}

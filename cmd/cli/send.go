@@ -23,7 +23,7 @@ close are sent too. The Filter is not changed. ID is the alert's id in SCOM, whi
 command works through any node. If SCOM or the destination is down, the cluster keeps the request and sends the alert
 later, also after a failover.
 
-With --open, it sends every alert again that is open at the destination. Use it if the receiver has lost or dropped
+With --open, it sends every alert again that is open at the destination. Use it if that has lost or dropped
 them. A pager pages for each alert, and a chat posts each.
 
 With --ended, it sends only the alerts that have ended at a destination with SyncBack and are still open in SCOM. The
@@ -116,11 +116,11 @@ func printMoves(w io.Writer, moves []v1.Move) {
 		if m.Open != nil {
 			open = formatOpenAlerts(*m.Open)
 		}
-		result := "The new receiver gets only later changes."
+		result := "The new system gets only later changes."
 		if m.Resent {
-			result = "The new receiver is sent " + open + "."
+			result = "The new system is sent " + open + "."
 		}
-		fmt.Fprintf(w, "\nDestination %s gets a new address or key. %s The old receiver keeps %s, and gets no more closes.\n",
+		fmt.Fprintf(w, "\nDestination %s gets a new address or key. %s The old one keeps %s, and gets no more closes.\n",
 			v1.OneLine(m.Destination), result, open)
 	}
 }
@@ -131,7 +131,7 @@ func printRewinds(w io.Writer, moves []v1.Move, until time.Time) {
 	const margin = 5 * time.Minute // for changes that were still undelivered then
 	for _, m := range moves {
 		fmt.Fprintf(w,
-			"If another receiver got the changes of %s meanwhile, this one lacks them, including closes. This sends them:\n"+
+			"If another system got the changes of %s meanwhile, this one lacks them, including closes. This sends them:\n"+
 				"  scomconnector cursors rewind alerts/%[1]s --to %s\n", v1.OneLine(m.Destination),
 			until.Add(-margin).UTC().Format(time.RFC3339))
 	}

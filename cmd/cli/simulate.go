@@ -31,11 +31,11 @@ changed.
 
 A running node does this in up to 30 seconds. If this machine's node does not run, and always with --moogsoft or
 --noise, the command logs on to SCOM itself, once, with the node's files. It asks first if FILE sends SCOM's password
-to a new receiver.
+to a new host.
 
 --noise counts each alert once, and judges a closed one as if it were new. Groups have their current members. If the
 report says INCOMPLETE, or SCOM deletes closed alerts sooner than after 7 days, give fewer --days. NOT EXACT means
-that look-ups of rules have failed; those alerts count as passing the Filter.
+that rules could not be read; those alerts count as passing the Filter.
 
 Exit code: 3 if a destination would no longer receive any alert, or any event, or if a Critical alert would lose its
 last pager. A destination that pages by its own rules, such as Moogsoft, counts as a pager. With --moogsoft also 3 if
@@ -51,7 +51,7 @@ none of the old connector's alerts would be sent, and 1 if it has none to compar
 	flags.StringVar(&sim.query.Alert, "alert", "", "`ID` simulate only this alert, and print its event before and after")
 	flags.BoolVar(&sim.noise, "noise", false,
 		"instead show each destination's most frequent and short-lived alerts, with the settings that would remove them")
-	flags.BoolVar(&sim.force, "force", false, "do not ask before SCOM's password is sent to a new receiver")
+	flags.BoolVar(&sim.force, "force", false, "do not ask before SCOM's password is sent to a new host")
 	flags.Func("days", fmt.Sprintf("`N` how many days --noise reads, 1 to %d (default %[1]d)", preview.NoiseDays),
 		func(text string) (err error) {
 			sim.days, err = strconv.Atoi(text)

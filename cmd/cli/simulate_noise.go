@@ -64,7 +64,7 @@ func printDestinationNoise(w io.Writer, d preview.DestinationNoise) {
 		fmt.Fprintf(w, "Its HoldSeconds %g already removes %s more.\n", d.HoldSeconds, human.Number(d.Selected-d.Sent.Alerts))
 	}
 	if d.Notifications != 0 && d.Notifications != d.Sent.Alerts {
-		fmt.Fprintf(w, "With its summaries of storms and flapping, people would be notified about %s.\n",
+		fmt.Fprintf(w, "With its summaries, people would be notified about %s.\n",
 			human.Count(d.Notifications, "time", "times"))
 	}
 	if d.Selected == 0 {

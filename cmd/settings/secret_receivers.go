@@ -22,7 +22,7 @@ func (n NewReceiver) String() string {
 	if n.Key != n.PreviousKey {
 		as = ", as " + n.Key
 	}
-	return fmt.Sprintf("this change sends the secret of %s to a new receiver%s: %s",
+	return fmt.Sprintf("this change sends the secret of %s to a new host%s: %s",
 		n.PreviousKey, as, human.List(n.Receivers, "and"))
 }
 

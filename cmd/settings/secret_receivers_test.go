@@ -113,7 +113,7 @@ func TestASecretIsRecognisedInAnyFormAndFromEarlierVersions(t *testing.T) {
 		for _, copied := range forms {
 			next := siteWith(t, dir, "plain:other", "plain:hook-key", copied)
 			got := next.NewReceivers(siteWith(t, dir, "plain:other"), siteWith(t, dir, stored)).String()
-			if got != "this change sends the secret of ScomServers[0].Password to a new receiver, as Destinations[0].Headers.X-Key: https://hook" {
+			if got != "this change sends the secret of ScomServers[0].Password to a new host, as Destinations[0].Headers.X-Key: https://hook" {
 				t.Errorf("%.10s as %.10s: got %s", stored, copied, got)
 			}
 		}

@@ -61,7 +61,7 @@ func (e *DestinationEntry) checkSending(r *reader, path string) {
 		r.warn(path+".SummariseAfter", "is not used, since only pagers and chats get summaries")
 	}
 	if e.setsRemind && e.isChat() && e.Type != TypeWebhook { // a webhook has its own check
-		r.warn(path+"."+remindKey, "is not used, since a chat gets a rule's new faults, and no reminders")
+		r.warn(path+"."+remindKey, "is not used, since a chat gets no reminders")
 	}
 }
 

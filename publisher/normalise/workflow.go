@@ -32,7 +32,7 @@ func (x *expression) workflowNeed() (need alert.WorkflowNeed) {
 func (n *Normaliser) Needs() alert.WorkflowNeeds { return n.needs }
 
 var errWorkflowFieldInKey = errors.New("identifies the alert at the destination, so it cannot use rule, ruleName, managementPack, targetClass or knowledge: " +
-	"a close does not wait for their look-up, and would miss its alert")
+	"a close does not wait for them to be read, and would miss its alert")
 
 // workflowKeyFaults returns a fault for each key field in Mapping that uses one of workflowFields.
 func workflowKeyFaults(shape *Shape, closes CloseConfig, mapping []mappingEntry) (faults []error) {

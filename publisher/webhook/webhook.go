@@ -107,7 +107,7 @@ func checkReminders(c *publisher.Checker) {
 	case isCreateOnly(c.Entry):
 		c.Fault("RemindMinutes", "", "cannot be used when CloseUrl is none, since each reminder would create another alert")
 	case !c.Has(pages) && !c.HasFault(pages.Name):
-		c.Fault("RemindMinutes", "", `needs "Pages": true, and a receiver that ignores a second event for an open alert`)
+		c.Fault("RemindMinutes", "", `needs "Pages": true, and a system that ignores a second event for an open alert`)
 	}
 }
 

@@ -57,7 +57,7 @@ func TestTheAPIExamplesUseRealRoutes(t *testing.T) {
 	requests := regexp.MustCompile(`"\$node(/[^"?]*)[^"]*"(.*)`).FindAllStringSubmatch(examples, -1)
 	for _, m := range requests {
 		method := "GET"
-		if strings.Contains(m[2], " -d ") {
+		if strings.Contains(m[2], " -d ") || strings.Contains(m[2], "-Method Post") {
 			method = "POST"
 		}
 		if !slices.Contains(paths[m[1]], method) {

@@ -153,7 +153,7 @@ func TestCommandsWhileARenamedDestinationFinishesItsRequest(t *testing.T) {
 		<-time.After(time.Second)
 
 		back, err := leader.api.Rewind(s.t.Context(), v1.RewindOrder{To: time.Now().Add(-time.Minute)})
-		if err == nil || !strings.Contains(err.Error(), "name the pipeline") {
+		if err == nil || !strings.Contains(err.Error(), "name the cursor") {
 			s.t.Errorf("a rewind without a name returns %+v, %v; want it refused", back, err)
 		}
 		_, err = leader.api.Send(s.t.Context(), v1.SendOrder{Alert: a.id, Destination: renamed.name})

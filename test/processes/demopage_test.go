@@ -17,7 +17,7 @@ import (
 )
 
 var readmePictures = flag.String("readme-pictures", "",
-	"TestTheDemosPageInABrowser writes the README's pictures into this folder")
+	"TestTheDemosPageInABrowser writes the manual's pictures into this folder")
 
 var receivingURL = regexp.MustCompile(`Open (http://\S+) to see what Moogsoft`)
 
@@ -82,7 +82,7 @@ func awaitTexts(b *browser.Browser, url string, texts ...string) {
 	}
 }
 
-// renewPicture writes one of the README's pictures, if -readme-pictures asks for that.
+// renewPicture writes one of the manual's pictures, if -readme-pictures asks for that.
 func renewPicture(b *browser.Browser, name string, height int) {
 	if *readmePictures != "" {
 		b.Screenshot(filepath.Join(*readmePictures, name), browser.Laptop.Width, height)
@@ -112,6 +112,9 @@ func acknowledgeFromAMessage(b *browser.Browser, receivingURL string) {
 		b.T.Error("the button is not on a phone's first screen")
 	}
 	b.CheckAccessibility()
+	if *readmePictures != "" {
+		b.Screenshot(filepath.Join(*readmePictures, "alert.png"), browser.Phone.Width, 560)
+	}
 	b.Click(button)
 	b.AwaitTrue("SCOM's answer", time.Minute, `document.body.innerText.includes("The alert is acknowledged in SCOM.")`)
 
@@ -134,6 +137,10 @@ func TestTheDemosPageInABrowser_Slow(t *testing.T) {
 	awaitTexts(b, node+"/history", "Most pages for pagerduty", "branch01")
 	b.CheckAccessibility()
 	renewPicture(b, "report.png", 752)
+	awaitTexts(b, node+"/act/mute?host=web01", "Comment")
+	renewPicture(b, "mute.png", 600)
+	awaitTexts(b, node, "Delivering")
+	renewPicture(b, "status.png", 450)
 	awaitTexts(b, page, "Closed by an operator", "Resolved", "Closed: Backup job failed")
 	renewPicture(b, "receiving.png", 490)
 

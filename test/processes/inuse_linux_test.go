@@ -185,7 +185,7 @@ func TestARestartSendsNoPasswordToAMistypedConsole_Slow(t *testing.T) {
 		return bytes.Contains(p.ReadFile(filepath.Join(d.Dir, "log")), []byte("reload failed"))
 	})
 	d.hangUp("reload failed")
-	d.awaitReport("to a new receiver: " + stranger.URL)
+	d.awaitReport("to a new host: " + stranger.URL)
 	p.Group.Raise(rig.NewAlert("after the restart"))
 	p.AwaitAllDelivered(time.Minute)
 	if n := requests.Load(); n > 0 {

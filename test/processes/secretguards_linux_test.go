@@ -70,7 +70,7 @@ func (s *securedSite) copyThePasswordToAWebhook() {
 		s.T.Errorf("a test through the witness: %v", err)
 	}
 	s.on("primary", 1, "", "config apply hook.json --yes --token-file witness/operator-token", "a token is needed")
-	warning := "sends the secret of ScomServers[0].Password to a new receiver, as Destinations[0].Headers.X-Key: " + hook.URL
+	warning := "sends the secret of ScomServers[0].Password to a new host, as Destinations[0].Headers.X-Key: " + hook.URL
 	s.on("primary", 0, "", "config diff hook.json", warning)
 	s.on("primary", 1, "", "config apply hook.json", warning, "not confirmed")
 	s.on("primary", 1, "", "config apply hook.json --yes", warning, "add --force")
@@ -118,7 +118,7 @@ func (s *securedSite) loseTheKeys() {
 	// A simulation without a running node logs on by itself.
 	s.WriteFile(s.Path("moved.json"), strings.ReplaceAll(s.on("primary", 0, "", "config show"), s.scom, "127.0.0.1:1"))
 	s.must(s.Procs[0].Stop())
-	s.on("primary", 1, "", "simulate moved.json --yes", "to a new receiver: https://127.0.0.1:1", "--force")
+	s.on("primary", 1, "", "simulate moved.json --yes", "to a new host: https://127.0.0.1:1", "--force")
 	s.WriteFile(s.Path("moved.json"), regexp.MustCompile(`sealed:[\w-]+`).ReplaceAllString(string(s.ReadFile(s.Path("moved.json"))), "file:operator-token"))
 	s.on("primary", 1, "", "simulate moved.json --yes", "the node's own Auth.OperatorTokenFile")
 	s.must(os.RemoveAll(s.Path("primary", "data"))) // as before the first start

@@ -93,7 +93,7 @@ func TestOnlyANewClusterMayHaveNoDestination(t *testing.T) {
 		w.runs("doctor", 0, "destination add")
 		w.runs("send --open --yes", 1, "destination add")
 		w.runs("simulate --noise", 1, "destination add")
-		w.runs("cursors rewind --to 1h", 2, "no pipeline yet")
+		w.runs("cursors rewind --to 1h", 2, "no cursor yet")
 		none := w.writeFile("none.json", w.clusterText(), `"ScomServers"`, `"MoogServers": [], "ScomServers"`)
 		w.runs("config apply --yes "+none, 0, "Version 2 is in use")
 		w.addPagerDuty("127.0.4.1", "", "!rollback") // it would be refused
@@ -152,7 +152,7 @@ func TestTheCommandsCountWhatANewAddressIsSent(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	s := site{settings: quick + `"Destinations": [{"Name": "hook", "Type": "webhook", "Url": "http://127.0.4.1", "UrlSecret": "plain:/one"}],`}
 	atTerminal(t, s, func(w *world) {
-		const stay, sent = "keeps 5 open alerts", "The new receiver is sent 5 open alerts."
+		const stay, sent = "keeps 5 open alerts", "The new system is sent 5 open alerts."
 		next := publishertest.New(publishertest.Options{})
 		w.serveAt("127.0.2.2:80", next)
 		w.serveAt("127.0.4.1:80", publishertest.NewWebhook(publishertest.Webhook{}))
@@ -169,7 +169,7 @@ func TestTheCommandsCountWhatANewAddressIsSent(t *testing.T) {
 
 		const set = "secret set Destinations[hook].UrlSecret --yes"
 		w.keygen("primary")
-		w.runsWith("/one", set, 0, "!new receiver")
+		w.runsWith("/one", set, 0, "!new system")
 		w.runsWith("https://127.0.4.2/refused", set, 1, stay, "!with the new secret")
 		w.runsWith("/two", set, 0, stay, sent)
 

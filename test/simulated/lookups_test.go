@@ -85,7 +85,7 @@ func TestANewAlertWaitsAMinuteForItsLookUpAndDelaysNobodyElse(t *testing.T) {
 		w.hasAfter(57*time.Second, w.lams[0])
 		w.traceSays(ours, "waits for SCOM to return its rule")
 		w.hasAfter(4*time.Second, w.lams[0], ours, other)
-		w.traceSays(other, "look-up of its rule or article had not succeeded")
+		w.traceSays(other, "rule or article could not be read")
 		w.group.SetState(other, scomtest.Closed, onCall)
 		w.await("the close", 2*time.Second, func() bool { e, _ := w.lams[0].Latest(other); return e.ResolutionState == scomtest.Closed })
 	})

@@ -29,7 +29,7 @@ func TestAStoredSecretReachesANewHostOnlyByForceOrAPersonsYes(t *testing.T) {
 			http.NotFound(rw, r)
 		})))
 		w.startNodes()
-		const warning = "sends the secret of ScomServers[0].Password to a new receiver: http://127.0.1.9"
+		const warning = "sends the secret of ScomServers[0].Password to a new host: http://127.0.1.9"
 		moved := w.writeFile("moved.json", w.clusterText(), "127.0.1.1", "127.0.1.9")
 		w.runs("check --config "+moved, 0, warning)
 		w.runs("doctor --config "+moved, 1, warning, "no server was tested")
@@ -52,7 +52,7 @@ func TestAStoredSecretReachesANewHostOnlyByForceOrAPersonsYes(t *testing.T) {
 
 		// A new password needs no force, but its failed test does.
 		renewed := w.writeFile("renewed.json", w.readFile("moved.json"), w.password, "plain:new")
-		w.runs("config apply --yes "+renewed, 1, "a server has failed its test", "!new receiver")
+		w.runs("config apply --yes "+renewed, 1, "a server has failed its test", "!new host")
 		w.runsWith("y\n", "config apply "+moved, 1, "Apply the change anyway?")
 		w.runs("config apply --yes --force "+moved, 0, "Version 2 is in use")
 		w.runs("config rollback --yes", 0, "Version 3 is in use")

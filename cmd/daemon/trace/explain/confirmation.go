@@ -144,7 +144,7 @@ func (s *alertTrace) unconfirmedReason(began, oldest alert.Millis) string {
 		case e.Outcome == alert.OutcomeUnanswered && e.Pipeline == s.dest.Pipeline:
 			return "A request that contained it got no clear response, so it may have arrived."
 		case e.IsReceipt() && e.Pipeline != s.dest.Pipeline && !s.isConfigured(e.Pipeline):
-			return "It was sent to the removed destination " + destinationName(e.Pipeline) + ", which may be the same receiver."
+			return "It was sent to the removed destination " + destinationName(e.Pipeline) + ", which may be the same system."
 		default:
 			from = min(from, e.At) // SCOM's clock may be ahead
 		}

@@ -15,7 +15,7 @@ import (
 // lateThreshold is the delay after a change in SCOM beyond which its delivery counts as late.
 const lateThreshold = time.Minute
 
-const noWorkflowText = "It was sent although the look-up of its rule or article had not succeeded in time. " +
+const noWorkflowText = "It was sent although its rule or article could not be read in time. " +
 	"A Filter lets such an alert pass, and the missing fields are empty in a Mapping."
 
 // explainDelivered explains an alert whose last entry at the destination is a receipt.

@@ -149,7 +149,7 @@ func (s *alertTrace) describeNewFaultRule() string {
 	if !s.dest.TracksRepeats {
 		return ""
 	}
-	return "A rule that fails again after a pause of " + human.Duration(decide.QuietInterval) + " is sent as a new fault."
+	return "A rule that fails again after a pause of " + human.Duration(decide.QuietInterval) + " is sent again."
 }
 
 // stateStopsReminders reports whether the destination is a pager that would get reminders of a

@@ -36,7 +36,7 @@ func TestEachCauseOfAnUnsentRepeatHasWords(t *testing.T) {
 func TestAnOlderAlertIsPromisedOnlyTheFailuresThatItsStateAdmits(t *testing.T) {
 	for state, want := range map[uint8]string{
 		alert.StateNew:          "repeats it while it is New.",
-		alert.StateAcknowledged: "after a pause of 1 h 6 min is sent as a new fault.",
+		alert.StateAcknowledged: "after a pause of 1 h 6 min is sent again.",
 		250:                     "In the state Scheduled, repeats are normally not sent.",
 	} {
 		older := receipt(time.Now())
