@@ -138,6 +138,7 @@ func (s *deadlineSink) Close() error {
 		return err
 	}
 	s.store.appendedBytes.Store(0)
+	s.store.snapshotSize.Store(s.size)
 	return s.store.SetUint64([]byte(KeySnapshot), s.index)
 }
 

@@ -49,12 +49,14 @@ type Store struct {
 	diskFullErr   atomic.Pointer[error] // set when an append finds the disk full; nil once one succeeds
 	running       atomic.Bool           // Raft has been started on the store; see exitIfRunning
 	appendedBytes atomic.Int64          // growth of the log since the last snapshot
+	snapshotSize  atomic.Int64          // of the last snapshot that this process has written
 	lastWrite     atomic.Int64          // duration of the last small write, in nanoseconds
 }
 
-// snapshotBytes is the growth of the log that triggers a snapshot. Raft itself counts only entries,
-// and only every few seconds.
-const snapshotBytes = 4 << 20
+// minSnapshotGrowth is the least growth of the log that triggers a snapshot. Raft itself counts only
+// entries, and only every few seconds. The log must also outgrow the last snapshot, or the work of
+// writing snapshots would be quadratic while a large state fills.
+const minSnapshotGrowth = 4 << 20
 
 // MarkRunning must be called before Raft starts. It cannot be undone, because a goroutine of Raft's
 // can outlive its instance in a hung write.
@@ -275,7 +277,7 @@ func (s *Store) StoreLogs(logs []*raft.Log) error {
 	}
 	err := s.write("append", func() error { return s.logs.StoreLogs(checksummed) })
 	s.recordDiskFull(err)
-	if err == nil && s.appendedBytes.Add(size) > snapshotBytes {
+	if err == nil && s.appendedBytes.Add(size) > max(minSnapshotGrowth, s.snapshotSize.Load()) {
 		retry.Wake(s.SnapshotDue)
 	}
 	return err
