@@ -3,6 +3,7 @@ package mirror
 import (
 	"encoding/binary"
 	"hash/maphash"
+	"math/bits"
 	"slices"
 	"time"
 
@@ -18,7 +19,8 @@ type Row struct {
 	isMonitorAlert, inMaintenance bool
 	noComputerList                bool
 
-	packed   string // the repeat count, timesOf and textsOf
+	hasText  uint32 // a bit for each text of textsOf that is not empty
+	packed   string // the repeat count, timesOf, and the texts that are not empty
 	checksum uint64
 	rare     *rareFields // nil for an ordinary alert
 }
@@ -67,12 +69,15 @@ func (p *packer) pack(row alert.Row) *Row {
 	// A text follows its length. Several fields often name the same host or object, so a negative number
 	// refers to an earlier field instead.
 	texts := textsOf(a)
+	var hasText uint32
 	for i, text := range texts {
-		if *text != "" {
-			if same := slices.IndexFunc(texts[:i], func(earlier *string) bool { return *earlier == *text }); same >= 0 {
-				p.buf = binary.AppendVarint(p.buf, int64(same-i))
-				continue
-			}
+		if *text == "" {
+			continue
+		}
+		hasText |= 1 << i
+		if same := slices.IndexFunc(texts[:i], func(earlier *string) bool { return *earlier == *text }); same >= 0 {
+			p.buf = binary.AppendVarint(p.buf, int64(same-i))
+			continue
 		}
 		p.buf = binary.AppendVarint(p.buf, int64(len(*text)))
 		p.buf = append(p.buf, *text...)
@@ -85,6 +90,7 @@ func (p *packer) pack(row alert.Row) *Row {
 		isMonitorAlert: a.IsMonitorAlert,
 		inMaintenance:  a.InMaintenance,
 		noComputerList: a.NoComputerList,
+		hasText:        hasText,
 		packed:         string(p.buf),
 	}
 	if a.LogEntry != nil {
@@ -127,11 +133,12 @@ func (r *Row) Unpack(into *alert.Alert) alert.Row {
 		*t = time.Unix(seconds, nextNumber()).UTC()
 	}
 	texts := textsOf(into)
-	for i, text := range texts {
+	for left := r.hasText; left != 0; left &= left - 1 {
+		i := bits.TrailingZeros32(left)
 		if n := int(nextNumber()); n < 0 {
-			*text = *texts[i+n]
-		} else if n > 0 {
-			*text = rest[:n]
+			*texts[i] = *texts[i+n]
+		} else {
+			*texts[i] = rest[:n]
 			rest = rest[n:]
 		}
 	}

@@ -50,6 +50,8 @@ type queryNumber uint64
 type slot struct {
 	row   *Row // nil if the slot is empty
 	query queryNumber
+	// lastModified is the row's. A search for a row to displace then need not load each row from memory.
+	lastModified alert.Millis
 }
 
 // Coverage says which open alerts a Store is sure to have. An incomplete Store never means that no
@@ -188,7 +190,7 @@ func (s *Store) put(rows []*Row, query queryNumber) {
 		case isStored && s.slots[i].row.checksum == r.checksum:
 			s.slots[i].query = query
 		default:
-			s.set(slot{row: r, query: query})
+			s.set(slot{row: r, query: query, lastModified: r.LastModified})
 		}
 	}
 }
@@ -198,9 +200,20 @@ func (s *Store) put(rows []*Row, query queryNumber) {
 func (s *Store) set(next slot) {
 	r := next.row
 	i, isStored := s.index[r.ID]
-	switch {
-	case isStored:
+	if isStored {
 		s.bytes -= s.slots[i].row.size()
+		s.slots[i] = slot{} // so that it is not displaced
+	}
+	fits := s.makeRoom(r)
+
+	switch {
+	case !fits && isStored:
+		delete(s.index, r.ID)
+		s.free = append(s.free, i)
+		return
+	case !fits:
+		return
+	case isStored:
 	case len(s.free) > 0:
 		i = s.free[len(s.free)-1]
 		s.free = s.free[:len(s.free)-1]
@@ -214,14 +227,20 @@ func (s *Store) set(next slot) {
 	if r.severity != alert.Error {
 		s.victim = min(s.victim, int(i))
 	}
+}
 
-	for s.bytes > s.maxBytes {
+// makeRoom displaces rows until r fits, and reports whether it does.
+func (s *Store) makeRoom(r *Row) bool {
+	for s.bytes+r.size() > s.maxBytes {
 		s.overflow = s.lastQuery
-		hasMadeRoom := r.severity == alert.Error && (s.displaceOne() || s.displaceOlder(r))
-		if !hasMadeRoom {
-			s.remove(i)
+		if r.severity != alert.Error || s.bytes == 0 {
+			return false
+		}
+		if !s.displaceOne() && !s.displaceOlder(r) {
+			return false
 		}
 	}
+	return true
 }
 
 // displaceOne removes a row that is not Critical, and reports whether there was one.
@@ -239,13 +258,13 @@ func (s *Store) displaceOne() bool {
 // A search of all rows would make a pass quadratic.
 func (s *Store) displaceOlder(r *Row) bool {
 	const sampleSize = 4
-	for compared := 0; compared < sampleSize; { // r itself is stored, so not all slots are empty
+	for compared := 0; compared < sampleSize; { // makeRoom has checked that not all slots are empty
 		s.sample = (s.sample + 1) % len(s.slots)
-		other := s.slots[s.sample].row
-		if other == nil {
+		other := &s.slots[s.sample]
+		if other.row == nil {
 			continue
 		}
-		if other.LastModified < r.LastModified {
+		if other.lastModified < r.LastModified {
 			s.remove(int32(s.sample))
 			return true
 		}

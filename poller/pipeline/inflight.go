@@ -12,7 +12,8 @@ import (
 // and then the ledger. It is safe for concurrent use.
 type inFlight struct {
 	mu           sync.Mutex
-	byAlert      map[alert.ID]inFlightEntry
+	byAlert      map[alert.ID]*inFlightEntry
+	spare        []*inFlightEntry      // empty, and reused so that a backlog allocates nothing for each alert
 	parkingKeys  map[alert.ID]struct{} // keys of uncommitted entries that are being parked (kept for an operator)
 	versionCount int                   // versions in flight, of all alerts
 	peakCount    int                   // highest versionCount since byAlert was allocated
@@ -45,26 +46,20 @@ type inFlightEntry struct {
 // eventSummary holds details of a change that was read from SCOM but is not committed yet.
 // Pipeline.Waiting returns them, so that operators can search for alerts that are still waiting.
 type eventSummary struct {
-	title    *alertTitle // nil if the pipeline keeps no local history of alerts
-	raisedAt alert.Millis
-	dueAt    alert.Millis // when the event became due, if the settings delay it
-	severity alert.Severity
-	priority alert.Priority
-	isEvent  bool // false if the version is only to be committed, not sent
+	name, host, object string // empty if the pipeline keeps no local history of alerts
+	raisedAt           alert.Millis
+	dueAt              alert.Millis // when the event became due, if the settings delay it
+	severity           alert.Severity
+	priority           alert.Priority
+	isEvent            bool // false if the version is only to be committed, not sent
 }
-
-// alertTitle holds the names that describe an alert to people. It is allocated separately from its
-// eventSummary, so that an entry of inFlight stays within the 128 bytes that a Go map stores
-// inline. With larger entries, delivering a backlog takes 25 % longer.
-type alertTitle struct{ name, host, object string }
 
 func summarizeEvent(e *alert.Event) eventSummary {
 	f := &e.Facts
-	s := eventSummary{raisedAt: f.RaisedAt, dueAt: e.DueAt, severity: f.Severity, priority: f.Priority, isEvent: true}
-	if f.Name != "" || f.Host != "" {
-		s.title = &alertTitle{name: f.Name, host: f.Host, object: f.Object}
+	return eventSummary{
+		name: f.Name, host: f.Host, object: f.Object,
+		raisedAt: f.RaisedAt, dueAt: e.DueAt, severity: f.Severity, priority: f.Priority, isEvent: true,
 	}
-	return s
 }
 
 // eventKinds says whether an alert's events in flight are all reminders, or include a real change.
@@ -78,14 +73,16 @@ const (
 )
 
 func newInFlight() *inFlight {
-	return &inFlight{byAlert: make(map[alert.ID]inFlightEntry), parkingKeys: make(map[alert.ID]struct{})}
+	return &inFlight{byAlert: make(map[alert.ID]*inFlightEntry), parkingKeys: make(map[alert.ID]struct{})}
 }
 
 func (f *inFlight) get(id alert.ID) (inFlightEntry, bool) {
 	f.mu.Lock()
-	entry, ok := f.byAlert[id]
-	f.mu.Unlock()
-	return entry, ok
+	defer f.mu.Unlock()
+	if entry := f.byAlert[id]; entry != nil {
+		return *entry, true
+	}
+	return inFlightEntry{}, false
 }
 
 // getUnlessWithdrawn is like get, but also returns false if the newest version is withdrawn.
@@ -104,7 +101,7 @@ func (f *inFlight) newest(id alert.ID) (alert.Version, bool) {
 func (f *inFlight) add(last ledger.Last, seq uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.byAlert[last.ID] = f.entryWith(last.Version, last.Severity, seq, eventSummary{})
+	f.addVersion(last.Version, last.Severity, seq, eventSummary{})
 }
 
 // addEvent registers an event with its sequence number, and the severity that it leaves in the ledger.
@@ -112,21 +109,22 @@ func (f *inFlight) add(last ledger.Last, seq uint64) {
 func (f *inFlight) addEvent(e *alert.Event, severity alert.Severity, seq uint64, requested bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	entry := f.entryWith(e.Version, severity, seq, summarizeEvent(e))
+	entry := f.addVersion(e.Version, severity, seq, summarizeEvent(e))
 	entry.requested = entry.requested || requested
 	if e.Reminder && entry.eventKinds != someChanges {
 		entry.eventKinds = onlyReminders
 	} else {
 		entry.eventKinds = someChanges
 	}
-	f.byAlert[e.ID] = entry
 }
 
-// entryWith counts a new version, and returns its alert's new entry. The caller must hold f.mu.
-func (f *inFlight) entryWith(v alert.Version, severity alert.Severity, seq uint64, s eventSummary) inFlightEntry {
+// addVersion counts a new version, and returns its alert's entry. The caller must hold f.mu.
+func (f *inFlight) addVersion(v alert.Version, severity alert.Severity, seq uint64, s eventSummary) *inFlightEntry {
 	entry := f.byAlert[v.ID]
-	if entry.count == 0 {
+	if entry == nil {
+		entry = f.newEntry()
 		entry.oldestTime = max(v.LastModified, s.dueAt)
+		f.byAlert[v.ID] = entry
 	}
 	entry.newest = v
 	entry.severity = severity
@@ -138,23 +136,33 @@ func (f *inFlight) entryWith(v alert.Version, severity alert.Severity, seq uint6
 	return entry
 }
 
+func (f *inFlight) newEntry() *inFlightEntry {
+	last := len(f.spare) - 1
+	if last < 0 {
+		return new(inFlightEntry)
+	}
+	entry := f.spare[last]
+	f.spare = f.spare[:last]
+	return entry
+}
+
 // setUnsentEnd records that v, which is in flight, closes or resolves an alert that is not open at
 // the destination.
 func (f *inFlight) setUnsentEnd(v alert.Version) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	entry := f.byAlert[v.ID]
-	entry.unsentEnd = &v
-	f.byAlert[v.ID] = entry
+	if entry := f.byAlert[v.ID]; entry != nil {
+		entry.unsentEnd = &v
+	}
 }
 
 // setUnsentUpdate records that the alert's version in flight is an update that is not sent.
 func (f *inFlight) setUnsentUpdate(id alert.ID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	entry := f.byAlert[id]
-	entry.hasUnsentUpdate = true
-	f.byAlert[id] = entry
+	if entry := f.byAlert[id]; entry != nil {
+		entry.hasUnsentUpdate = true
+	}
 }
 
 // countChangedAlerts counts the alerts that have an event in flight other than a reminder.
@@ -176,7 +184,6 @@ func (f *inFlight) withdraw(id alert.ID) {
 	defer f.mu.Unlock()
 	if entry, ok := f.byAlert[id]; ok {
 		entry.withdrawnUpTo = entry.newestSeq
-		f.byAlert[id] = entry
 	}
 }
 
@@ -205,8 +212,8 @@ func (f *inFlight) removeLocked(id alert.ID) {
 	entry.count--
 	if entry.count == 0 {
 		delete(f.byAlert, id)
-	} else {
-		f.byAlert[id] = entry
+		*entry = inFlightEntry{}
+		f.spare = append(f.spare, entry)
 	}
 }
 
@@ -216,7 +223,8 @@ func (f *inFlight) trim() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.byAlert) == 0 && f.peakCount >= minStormBatch {
-		f.byAlert = make(map[alert.ID]inFlightEntry)
+		f.byAlert = make(map[alert.ID]*inFlightEntry)
+		f.spare = nil
 		f.peakCount = 0
 	}
 }

@@ -38,11 +38,12 @@ type pacer struct {
 
 	mu           sync.Mutex // guards all below
 	order        order
-	batch        batch         // the one that the sender has taken last
-	corrections  []ledger.Last // these need no request, and may overtake the waiting items
-	waiting      []pacerItem   // in the order in which they were read, but see placeOf
-	waitingBytes int           // total size of the waiting events
-	restOfPollAt time.Time     // end of the restOfPollTimeout; zero if the last poll is complete
+	batch        batch             // the one that the sender has taken last
+	corrections  []ledger.Last     // these need no request, and may overtake the waiting items
+	waiting      []pacerItem       // in the order in which they were read, but see placeOf
+	waitingBytes int               // total size of the waiting events
+	inBatch      map[alert.ID]bool // only chooseOldest uses it
+	restOfPollAt time.Time         // end of the restOfPollTimeout; zero if the last poll is complete
 
 	postingCount int // the items whose choice is posting
 	// The rate limiter counts a request only when it starts. So while the item that was chosen last is
@@ -91,6 +92,7 @@ func (i *pacerItem) sharesIncident(e *alert.Event) bool {
 
 func newPacer(p *Pipeline, f *inFlight) *pacer {
 	c := &pacer{pipeline: p, inFlight: f, ready: make(chan struct{}, 1), taken: make(chan struct{}, 1)}
+	c.inBatch = map[alert.ID]bool{}
 	c.readyTimer = time.AfterFunc(0, func() { retry.Wake(c.ready) })
 	c.sharers.Store(1)
 	return c
@@ -197,20 +199,20 @@ func (c *pacer) observe(item pacerItem) {
 // chooseOldest fills the batch in the order of reading, up to a second version of an alert.
 func (c *pacer) chooseOldest(b *batch) {
 	maxEvents, maxBytes := c.batchLimits()
-	seen := make(map[alert.ID]bool, min(len(c.waiting), maxEvents))
+	clear(c.inBatch)
 	size := 0
 	for i := range c.waiting {
 		item := &c.waiting[i]
 		if item.event != nil {
 			size += len(item.event.Body) + 1
 			isFull := len(b.events) == maxEvents || len(b.events) > 0 && size > maxBytes
-			if isFull || seen[item.event.ID] {
+			if isFull || c.inBatch[item.event.ID] {
 				return
 			}
 			item.choice = chosen
 			b.events = append(b.events, *item.event)
 		}
-		seen[item.id()] = true
+		c.inBatch[item.id()] = true
 	}
 }
 

@@ -1,7 +1,6 @@
 package pipeline
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -50,11 +49,10 @@ func (p *Pipeline) queuedChanges() []alert.Change {
 	var changes []alert.Change
 	for _, entry := range versions.byAlert {
 		if summary := entry.subject; summary.isEvent {
-			title := cmp.Or(summary.title, &alertTitle{})
 			facts := alert.Facts{
-				Host: title.host, Name: title.name, Object: title.object,
+				Host: summary.host, Name: summary.name, Object: summary.object,
 				RaisedAt: summary.raisedAt, Severity: summary.severity, Priority: summary.priority,
-				Vanished: title.name == groomedAlertName,
+				Vanished: summary.name == groomedAlertName,
 			}
 			changes = append(changes, alert.Change{Version: entry.newest, Facts: facts})
 		}

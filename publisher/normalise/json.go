@@ -56,9 +56,11 @@ func AppendTime(dst []byte, t time.Time) []byte {
 		return append(dst, "null"...)
 	}
 
-	layout := time.RFC3339Nano // drops trailing zeros, even those of the milliseconds
-	if t.Nanosecond()%int(10*time.Millisecond) == 0 {
-		layout = "2006-01-02T15:04:05.000Z"
+	// RFC3339Nano is much faster than a layout with three digits, but drops trailing zeros. An added
+	// nanosecond keeps them, and is then cut off.
+	if t.Nanosecond()%int(time.Millisecond) == 0 {
+		dst = t.UTC().Add(time.Nanosecond).AppendFormat(append(dst, '"'), time.RFC3339Nano)
+		return append(dst[:len(dst)-len("000001Z")], `Z"`...)
 	}
-	return append(t.UTC().AppendFormat(append(dst, '"'), layout), '"')
+	return append(t.UTC().AppendFormat(append(dst, '"'), time.RFC3339Nano), '"')
 }

@@ -10,6 +10,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
 	"runtime/pprof"
 	"slices"
 	"strconv"
@@ -216,6 +217,8 @@ func (d *drained) measure(b *testing.B, lams []*publishertest.Receiver, pr *rig.
 	b.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer cancel()
+	// The simulators hold the whole backlog. Collecting their garbage would take a processor from the measured program.
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	arrived := make(chan error, len(lams))
 	for _, lam := range lams {
 		go func() { arrived <- lam.WaitFor(ctx, 1) }()
