@@ -254,23 +254,28 @@ func (s *Store) displaceOne() bool {
 	return false
 }
 
-// displaceOlder removes one of the next few rows that is older than r, and reports whether there was one.
-// A search of all rows would make a pass quadratic.
+// displaceOlder removes the oldest of the next few rows if it is older than r, and reports whether it
+// was. A search of all rows would make a pass quadratic.
 func (s *Store) displaceOlder(r *Row) bool {
 	const sampleSize = 4
+	oldest := -1
 	for compared := 0; compared < sampleSize; { // makeRoom has checked that not all slots are empty
 		s.sample = (s.sample + 1) % len(s.slots)
 		other := &s.slots[s.sample]
 		if other.row == nil {
 			continue
 		}
-		if other.lastModified < r.LastModified {
-			s.remove(int32(s.sample))
-			return true
+		if oldest < 0 || other.lastModified < s.slots[oldest].lastModified {
+			oldest = s.sample
 		}
 		compared++
 	}
-	return false
+
+	isOlder := s.slots[oldest].lastModified < r.LastModified
+	if isOlder {
+		s.remove(int32(oldest))
+	}
+	return isOlder
 }
 
 func (s *Store) remove(i int32) {

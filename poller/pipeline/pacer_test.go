@@ -109,7 +109,7 @@ func TestThePaceHidesNoOutageAndNoRefusedAlert(t *testing.T) {
 // The commit of a spared close would otherwise replace the mark which says that the destination may have the reopened alert.
 func TestAPacedBatchHasOneVersionOfAnAlert(t *testing.T) {
 	spared, reopened := alert.Version{ID: id(0), LastModified: 1, State: alert.StateClosed}, alert.Version{ID: id(0), LastModified: 2}
-	c := &pacer{pipeline: &Pipeline{cfg: Defaults()}, waiting: []pacerItem{
+	c := &pacer{pipeline: &Pipeline{cfg: Defaults()}, inBatch: map[alert.ID]bool{}, waiting: []pacerItem{
 		{recordOnly: new(asSent(spared))},
 		{event: &alert.Event{Version: reopened}, rank: rank{lastTurn: new(0)}},
 	}}
