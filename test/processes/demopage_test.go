@@ -99,6 +99,10 @@ func renewStormPictures(b *browser.Browser, nodeURL, receivingURL string) {
 	awaitTexts(b, nodeURL+"/alerts", "25 alerts")
 	b.AwaitTrue("a complete list", 3*time.Minute, `!document.getElementById("incomplete")`)
 	renewPicture(b, "alerts.png", 455)
+	awaitTexts(b, nodeURL, "Delivering")
+	renewPicture(b, "status.png", 620)
+	awaitTexts(b, nodeURL+"/act/mute?host=sql07", "Comment")
+	renewPicture(b, "mute.png", 500)
 }
 
 // acknowledgeFromAMessage taps the link of an incident and then a button, and looks into SCOM.
@@ -113,7 +117,7 @@ func acknowledgeFromAMessage(b *browser.Browser, receivingURL string) {
 	}
 	b.CheckAccessibility()
 	if *readmePictures != "" {
-		b.Screenshot(filepath.Join(*readmePictures, "alert.png"), browser.Phone.Width, 560)
+		b.Screenshot(filepath.Join(*readmePictures, "alert.png"), browser.Phone.Width, 730)
 	}
 	b.Click(button)
 	b.AwaitTrue("SCOM's answer", time.Minute, `document.body.innerText.includes("The alert is acknowledged in SCOM.")`)
@@ -137,10 +141,6 @@ func TestTheDemosPageInABrowser_Slow(t *testing.T) {
 	awaitTexts(b, node+"/history", "Most pages for pagerduty", "branch01")
 	b.CheckAccessibility()
 	renewPicture(b, "report.png", 752)
-	awaitTexts(b, node+"/act/mute?host=web01", "Comment")
-	renewPicture(b, "mute.png", 600)
-	awaitTexts(b, node, "Delivering")
-	renewPicture(b, "status.png", 450)
 	awaitTexts(b, page, "Closed by an operator", "Resolved", "Closed: Backup job failed")
 	renewPicture(b, "receiving.png", 490)
 
