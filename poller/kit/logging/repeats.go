@@ -35,6 +35,9 @@ const (
 // the log has the newest state. It is safe for concurrent use.
 type repeatLimiter struct {
 	writeCount func(r *repeatedLine) // logs the count of a suppressed line
+	// flushMu keeps counts in order while they are written. mu cannot, because the logger holds its
+	// own lock when it calls suppress.
+	flushMu sync.Mutex
 
 	mu     sync.Mutex               // guards the fields below
 	lines  map[string]*repeatedLine // keyed by the line without its digits
@@ -48,20 +51,22 @@ type repeatLimiter struct {
 type repeatedLine struct {
 	level      hclog.Level
 	lastText   string        // text of the last suppressed occurrence
-	lastAt     time.Time     // time of the last suppressed occurrence
+	lastAt     time.Time     // time of the last occurrence
 	written    int           // occurrences that were written
 	suppressed int           // occurrences suppressed since the last count was written
 	countDelay time.Duration // delay before the next count is written
+	countDueAt time.Time     // when that delay ends
 	timer      *time.Timer
 }
 
 // summary returns the log line that reports the suppressed occurrences. A single occurrence keeps
 // its original text.
 func (r *repeatedLine) summary() (msg string, args []any) {
+	said := r.lastAt.UTC().Format(time.RFC3339)
 	if r.suppressed == 1 {
-		return r.lastText, []any{"said", r.lastAt.UTC().Format(time.RFC3339)}
+		return r.lastText, []any{"said", said}
 	}
-	return "line repeated", []any{"times", r.suppressed, "last", r.lastText}
+	return "line repeated", []any{"times", r.suppressed, "last", r.lastText, "said", said}
 }
 
 // milestone is implemented by log arguments whose lines are never suppressed. For example, the log
@@ -101,55 +106,73 @@ func (r *repeatLimiter) suppress(level hclog.Level, msg string, args []any) bool
 	isBurst := entry.written > 0 && line == r.previousLine && now.Sub(r.previousAt) < burstInterval
 	r.previousLine = line
 	r.previousAt = now
+	pause := now.Sub(entry.lastAt)
+	entry.lastAt = now
 	if entry.written < maxWrites && !isBurst {
 		entry.written++
 		return false
 	}
 
 	if entry.suppressed == 0 {
-		entry.timer.Reset(entry.countDelay)
+		entry.countDueAt = now.Add(entry.countDelay)
 	}
+	// A line that has stopped recurring may describe a state that lasts, so its count comes early.
+	entry.timer.Reset(min(entry.countDueAt.Sub(now), max(minCountDelay, 2*pause)))
 	entry.suppressed++
 	entry.lastText = line
-	entry.lastAt = now
 	return true
 }
 
 // flushCount writes a line's count when its timer fires, or forgets the line if it has not
 // recurred.
 func (r *repeatLimiter) flushCount(key string, entry *repeatedLine) {
+	r.flushMu.Lock()
+	defer r.flushMu.Unlock()
 	r.mu.Lock()
-	if r.closed {
-		r.mu.Unlock()
-		return
-	}
-	snapshot := *entry
+	var counts []repeatedLine
 	if entry.suppressed == 0 {
 		delete(r.lines, key)
 	} else {
+		counts = r.takeCounts(entry.lastAt)
+	}
+	r.mu.Unlock()
+
+	for i := range counts {
+		r.writeCount(&counts[i])
+	}
+}
+
+// takeCounts returns and resets the counts of all lines that last occurred up to this time, oldest
+// first. In that order, a fault's end cannot be written after its return. The caller holds r.mu.
+func (r *repeatLimiter) takeCounts(upTo time.Time) (counts []repeatedLine) {
+	for _, entry := range r.lines {
+		if entry.suppressed == 0 || entry.lastAt.After(upTo) {
+			continue
+		}
+		counts = append(counts, *entry)
 		entry.suppressed = 0
 		entry.countDelay = min(2*entry.countDelay, maxCountDelay)
 		entry.timer.Reset(maxCountDelay)
 	}
-	r.mu.Unlock()
-
-	if snapshot.suppressed > 0 {
-		r.writeCount(&snapshot)
-	}
+	slices.SortFunc(counts, func(a, b repeatedLine) int { return a.lastAt.Compare(b.lastAt) })
+	return counts
 }
 
 // close stops the timers and writes the pending counts.
 func (r *repeatLimiter) close() {
+	r.flushMu.Lock()
+	defer r.flushMu.Unlock()
 	r.mu.Lock()
+	counts := r.takeCounts(time.Now())
+	for _, entry := range r.lines {
+		entry.timer.Stop()
+	}
 	r.closed = true
-	all := r.lines
 	r.lines = nil
 	r.mu.Unlock()
-	for _, entry := range all {
-		entry.timer.Stop()
-		if entry.suppressed > 0 {
-			r.writeCount(entry)
-		}
+
+	for i := range counts {
+		r.writeCount(&counts[i])
 	}
 }
 

@@ -197,3 +197,25 @@ func TestFewLinesAreToldApart(t *testing.T) {
 		t.Errorf("%d lines, want all %d", n, 3*maxTrackedLines)
 	}
 }
+
+func TestTheLogEndsWithAnOutageThatLastsAfterFlapping(t *testing.T) {
+	for _, returns := range []int{6, 7, 200} {
+		synctest.Test(t, func(t *testing.T) {
+			out := new(logbuf.Buffer)
+			log := open(t, Config{}, out).Logger()
+			for range returns {
+				log.Error("it is down")
+				synctest.Sleep(12 * time.Second)
+				log.Info("it works")
+				synctest.Sleep(9 * time.Second)
+			}
+			log.Error("it is down")
+			synctest.Sleep(minCountDelay + time.Second)
+
+			_, last, _ := strings.CutLast(strings.TrimSpace(out.String()), "\n")
+			if !strings.Contains(last, "it is down") {
+				t.Errorf("after %d returns, the log ends with %s", returns, last)
+			}
+		})
+	}
+}
