@@ -9,7 +9,7 @@ import (
 // Limits of one evaluation. Memory is counted by expr, so an alert gives the same result on every
 // node. Time is not counted: costMistakes finds the constructs that can take long.
 const (
-	// memoryBudget is in expr's units: a byte of a text, or an element of a list.
+	// memoryBudget is in expr's units: a byte by which a text grows, or an element of a list.
 	memoryBudget = 2 << 20
 	// maxResultBytes is by how much a result may exceed twice the size of its input. Results are
 	// limited because all results of a Mapping are in memory at once.

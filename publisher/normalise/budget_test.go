@@ -54,18 +54,24 @@ func TestNoEvaluationExhaustsMemory(t *testing.T) {
 // Such an expression still compiles, because stored settings may have it.
 func TestAnExpressionThatCanTakeMinutesIsInvalid(t *testing.T) {
 	for text, want := range map[string]bool{
-		`reduce(split(name, ''), [#acc, #acc], [])`: true,
-		doubling("[v%d, v%d]") + `v40 == v39`:       true,
+		`reduce(split(name, ''), [#acc, #acc], [])`:                          true,
+		doubling("[v%d, v%d]") + `v40 == v39`:                                true,
+		`let a = [name]` + strings.Repeat(` | map([#, #])`, 40) + `; a == a`: true,
+		`map(split(description, ''), description + 'x')`:                     true,
+		`let d = replace(name, '', name); map(split(d, ''), d + 'x')`:        true,
+		`description matches ('(.?.?){1000}' + 'x')`:                         true,
 		`uniq(1..90000)`:                            true,
 		`let l = 1..90000; count(l, -# in l)`:       true,
 		`count(1..90000, description contains 'x')`: true,
 		`description matches '(.?.?){1000}x'`:       true,
 		`name matches repeat('a{1000}', 2000)`:      true,
 
-		`len(name) in 1..999999 and repeatCount not in 2..5`:        false,
-		`any(['x', 'w.rds'], description matches #)`:                false,
-		`let words = split(name, ' '); [first(words), last(words)]`: false,
-		`host matches '^[a-z]{1,63}([.][a-z]{1,63}){1,9}$'`:         false,
+		`any(split(customField1, ','), host contains trim(#) and # != '')`:                   false,
+		`let text = lower(description); let words = ['a', 'b']; any(words, text contains #)`: false,
+		`len(name) in 1..999999 and repeatCount not in 2..5`:                                 false,
+		`any(['x', 'w.rds'], description matches #)`:                                         false,
+		`let words = split(name, ' '); [first(words), last(words)]`:                          false,
+		`host matches '^[a-z]{1,63}([.][a-z]{1,63}){1,9}$'`:                                  false,
 	} {
 		x, err := alertLanguage.compileMappingValue(text)
 		if err != nil {

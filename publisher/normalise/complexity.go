@@ -3,6 +3,7 @@ package normalise
 import (
 	"errors"
 	"regexp/syntax"
+	"slices"
 
 	"github.com/expr-lang/expr/ast"
 	"github.com/expr-lang/expr/builtin"
@@ -64,19 +65,36 @@ func exceedsNodeLimit(root *ast.Node, limit int, countOverloads bool) bool {
 	return limit < 0
 }
 
-// costMistakes returns an error for each construct with which one alert could take minutes.
+// longTexts are the fields that can have thousands of characters.
+var longTexts = []string{"description", "knowledge", "data", "event"}
+
+// costMistakes returns an error for each construct with which one alert could take minutes, or
+// memory that expr does not count.
 func costMistakes(root *ast.Node) (mistakes []error) {
-	const reason = " is refused: one alert must not cost unbounded time"
-	listedRanges := 0 // a range after "in" is only compared with
+	refuse := func(construct string) {
+		mistakes = append(mistakes, errors.New(construct+" is refused: one alert must not cost unbounded time"))
+	}
 	variables := map[string]*ast.Node{}
+	walk(root, func(node *ast.Node) {
+		if x, is := (*node).(*ast.VariableDeclaratorNode); is {
+			variables[x.Name] = &x.Value
+		}
+	})
+
+	listedRanges := 0 // a range after "in" is only compared with
 	walk(root, func(node *ast.Node) {
 		switch x := (*node).(type) {
 		case *ast.BuiltinNode:
 			if x.Name == "reduce" || x.Name == "repeat" {
-				mistakes = append(mistakes, errors.New(x.Name+"()"+reason))
+				refuse(x.Name + "()")
 			}
-		case *ast.VariableDeclaratorNode:
-			variables[x.Name] = &x.Value
+			if name := longTextInLoop(x, variables); name != "" {
+				refuse("reading " + name + " for each element of a list that is not written out")
+			}
+		case *ast.StringNode: // any text may become part of a pattern
+			if patternSize(x.Value) > maxPatternSize {
+				refuse("a pattern with so many repeats")
+			}
 		case *ast.BinaryNode:
 			if isRange(x) {
 				listedRanges++
@@ -84,20 +102,44 @@ func costMistakes(root *ast.Node) (mistakes []error) {
 			if x.Operator == "in" && isRange(x.Right) {
 				listedRanges--
 			}
-			pattern, isConstant := x.Right.(*ast.StringNode)
-			if isConstant && x.Operator == "matches" && patternSize(pattern.Value) > maxPatternSize {
-				mistakes = append(mistakes, errors.New("a pattern with so many repeats"+reason))
-			}
 		}
 	})
 
 	if listedRanges > 0 {
-		mistakes = append(mistakes, errors.New(`a range such as 1..9, other than after "in",`+reason))
+		refuse(`a range such as 1..9, other than after "in",`)
 	}
 	if isHugeWrittenOut(root, variables) {
-		mistakes = append(mistakes, errors.New("a chain of variables that each repeat the one before"+reason))
+		refuse("a chain of variables or loops that each repeat the one before")
 	}
 	return mistakes
+}
+
+// longTextInLoop returns a field or variable that may be long, and that x reads for each element of a
+// list that may be long too. It returns "" if there is none.
+func longTextInLoop(x *ast.BuiltinNode, variables map[string]*ast.Node) (name string) {
+	body := loopBody(x)
+	if body == nil || isWrittenList(x.Arguments[0], variables) {
+		return ""
+	}
+	walk(body, func(node *ast.Node) {
+		read, isName := (*node).(*ast.IdentifierNode)
+		if !isName {
+			return
+		}
+		if variables[read.Value] != nil || slices.Contains(longTexts, read.Value) {
+			name = read.Value
+		}
+	})
+	return name
+}
+
+// isWrittenList reports whether the node is a list in brackets, or a variable whose value is one.
+func isWrittenList(node ast.Node, variables map[string]*ast.Node) bool {
+	if name, is := node.(*ast.IdentifierNode); is && variables[name.Value] != nil {
+		node = *variables[name.Value]
+	}
+	_, isList := node.(*ast.ArrayNode)
+	return isList
 }
 
 func isRange(node ast.Node) bool {
@@ -106,14 +148,29 @@ func isRange(node ast.Node) bool {
 }
 
 // isHugeWrittenOut reports whether the tree would exceed maxProgramSize with each variable replaced
-// by its value. Lists that contain each other use no memory, but comparing them visits every path.
+// by its value, and each # by its loop's list. Lists that contain each other use no memory, but
+// comparing them visits every path.
 func isHugeWrittenOut(root *ast.Node, variables map[string]*ast.Node) bool {
+	values := map[ast.Node]*ast.Node{} // of each # and each use of a variable
+	walk(root, func(node *ast.Node) {
+		if name, is := (*node).(*ast.IdentifierNode); is {
+			values[name] = variables[name.Value]
+		}
+		if loop, is := (*node).(*ast.BuiltinNode); is && loopBody(loop) != nil {
+			walk(loopBody(loop), func(inner *ast.Node) {
+				if _, isElement := (*inner).(*ast.PointerNode); isElement {
+					values[*inner] = &loop.Arguments[0]
+				}
+			})
+		}
+	})
+
 	nodes := 0
 	var count visitor
 	count = func(node *ast.Node) {
 		nodes++
-		if name, is := (*node).(*ast.IdentifierNode); is && variables[name.Value] != nil && nodes <= maxProgramSize {
-			walk(variables[name.Value], count)
+		if value := values[*node]; value != nil && nodes <= maxProgramSize {
+			walk(value, count)
 		}
 	}
 	walk(root, count)
