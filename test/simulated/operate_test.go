@@ -118,7 +118,7 @@ func TestFilterAppliedLive(t *testing.T) {
 		w.raiseNamed("signal", 3)
 		w.await("the others arrive", 15*time.Second, func() bool { return arrived(w.lams[0], "signal") == 3 })
 		w.await("the log says how many alerts are held back", 2*time.Minute, func() bool {
-			return strings.Contains(w.log.String(), "alerts were filtered out: held=3")
+			return strings.Contains(w.log.String(), "alerts were filtered out: filtered=3")
 		})
 		w.awaitVoters()
 		w.stop("primary")

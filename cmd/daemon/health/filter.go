@@ -132,5 +132,5 @@ func (l *filterLogger) observe(now time.Time, log hclog.Logger, pipelines []v1.P
 	l.loggedAt = now
 	l.loggedCount = highest.Held
 	log.Info("alerts were filtered out",
-		"held", highest.Held, "passed", highest.Passed, "since", highest.Since.UTC().Format(time.RFC3339))
+		"filtered", highest.Held, "passed", highest.Passed, "since", highest.Since.UTC().Format(time.RFC3339))
 }

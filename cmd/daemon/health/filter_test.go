@@ -101,7 +101,7 @@ func TestTheLogSaysHowManyAlertsAreFilteredOut(t *testing.T) {
 		l.observe(begin.Add(time.Duration(minute)*time.Minute), log, []v1.Pipeline{{}, {Filter: v1.Filtered{Since: begin, Held: filtered, Passed: 7}}})
 	}
 	if got := out.String(); strings.Count(got, "\n") != 3 ||
-		!strings.HasPrefix(got, "[INFO]  alerts were filtered out: held=3 passed=7 since=2026-01-02T03:00:00Z\n") || !strings.Contains(got, "held=300 ") {
+		!strings.HasPrefix(got, "[INFO]  alerts were filtered out: filtered=3 passed=7 since=2026-01-02T03:00:00Z\n") || !strings.Contains(got, "filtered=300 ") {
 		t.Errorf("got\n%s", got)
 	}
 }
