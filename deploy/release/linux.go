@@ -15,7 +15,7 @@ import (
 )
 
 // nfpm is the tool that builds debs and rpms.
-const nfpm = "github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2"
+const nfpm = "github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.1"
 
 // linuxPackage builds a deb or an rpm as linux/nfpm.yaml describes it, and returns its name.
 func (b *build) linuxPackage(ctx context.Context, kind string, entries []entry) (string, error) {
