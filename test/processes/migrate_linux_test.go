@@ -47,7 +47,7 @@ func stopPair(p *rig.Testbed) {
 }
 
 // counted is what migrate says of a pipeline.
-var counted = regexp.MustCompile(`(?m)^  pipeline .*$`)
+var counted = regexp.MustCompile(`(?m)^  alerts/.*$`)
 
 // A pair moves from its own log to an etcd and back while alerts go on: nothing is lost, and nothing comes twice.
 func TestMigratesToAnEtcdAndBack(t *testing.T) { onAnEtcd(t, migratesToAnEtcdAndBack) }

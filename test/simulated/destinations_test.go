@@ -58,8 +58,9 @@ func TestADestinationAwayForADayHoldsUpNoOther_Slow(t *testing.T) {
 	testmain.SkipUnlessReal(t)
 	hours := testmain.Size(2, 24)
 	inWorld(t, site{settings: slowly + hook}, func(w *world) {
+		var raised []string
 		for hour := range hours {
-			w.raise(10)
+			raised = append(raised, w.raise(10)...)
 			w.awaitDelivered(2 * time.Minute)
 			want := deliveringBut("destination hook " + anyText)
 			if s := w.status("primary"); s.Verdict.Level != v1.Degraded || !contains(s.Verdict.Text, want) {
@@ -69,7 +70,9 @@ func TestADestinationAwayForADayHoldsUpNoOther_Slow(t *testing.T) {
 		}
 		l := w.openHook()
 		defer l.Close()
-		w.await("the webhook has all", 10*time.Minute, func() bool { return l.IDCount() == 10*hours })
+		w.await("the webhook has all", 10*time.Minute, func() bool {
+			return !slices.ContainsFunc(raised, func(id string) bool { _, came := l.Latest(id); return !came })
+		})
 		w.await("all is well", 2*time.Minute, func() bool { return w.status("primary").Verdict.Level == v1.OK })
 		if n := w.duplicates() + l.Counts().Duplicates; n != 0 {
 			t.Errorf("%d events arrived twice, want none", n)
