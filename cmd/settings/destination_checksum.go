@@ -20,7 +20,8 @@ func (d Destination) Checksum() uint16 {
 		text = fmt.Append(text, e.Url, proxy)
 		for _, k := range typeNamed(e.Type).Keys {
 			if v := entry.Values[k.Name]; k.Form != publisher.FormPath {
-				text = fmt.Appendf(text, "{%s %v %v %t}%s", v.Text, v.Members, v.Statuses, v.IsSet, strings.Join(v.List, " "))
+				text = fmt.Appendf(text, "{%s %v %v %t}%s",
+					v.Text, v.Members, v.Statuses, v.IsSet, strings.Join(v.List, " "))
 			}
 		}
 	}

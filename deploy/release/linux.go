@@ -34,7 +34,8 @@ func (b *build) linuxPackage(ctx context.Context, kind string, entries []entry) 
 		fmt.Sprint("SOURCE_DATE_EPOCH=", b.modTime.Unix()),
 	}
 	return name, runTool(ctx, nfpm, variables,
-		"package", "--config", "deploy/release/linux/nfpm.yaml", "--packager", kind, "--target", filepath.Join(b.out, name))
+		"package", "--config", "deploy/release/linux/nfpm.yaml", "--packager", kind,
+		"--target", filepath.Join(b.out, name))
 }
 
 // packageName returns the conventional file name of a deb or an rpm.

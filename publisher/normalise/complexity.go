@@ -81,7 +81,7 @@ func costMistakes(root *ast.Node) (mistakes []error) {
 		}
 	})
 
-	listedRanges := 0 // a range after "in" is only compared with
+	bareRanges := 0 // a range after "in" does not count, because no loop runs over it
 	walk(root, func(node *ast.Node) {
 		switch x := (*node).(type) {
 		case *ast.BuiltinNode:
@@ -97,15 +97,15 @@ func costMistakes(root *ast.Node) (mistakes []error) {
 			}
 		case *ast.BinaryNode:
 			if isRange(x) {
-				listedRanges++
+				bareRanges++
 			}
 			if x.Operator == "in" && isRange(x.Right) {
-				listedRanges--
+				bareRanges--
 			}
 		}
 	})
 
-	if listedRanges > 0 {
+	if bareRanges > 0 {
 		refuse(`a range such as 1..9, other than after "in",`)
 	}
 	if isHugeWrittenOut(root, variables) {
@@ -148,8 +148,8 @@ func isRange(node ast.Node) bool {
 }
 
 // isHugeWrittenOut reports whether the tree would exceed maxProgramSize with each variable replaced
-// by its value, and each # by its loop's list. Lists that contain each other use no memory, but
-// comparing them visits every path.
+// by its value, and each # by its loop's list. A list that contains another list twice, and so on,
+// takes little memory, but exponential time to compare.
 func isHugeWrittenOut(root *ast.Node, variables map[string]*ast.Node) bool {
 	values := map[ast.Node]*ast.Node{} // of each # and each use of a variable
 	walk(root, func(node *ast.Node) {

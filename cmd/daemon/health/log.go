@@ -153,7 +153,7 @@ func (l *FindingLogger) track(now time.Time, f finding) {
 	fault.lastSeenAt = now
 }
 
-// logIfChanged logs a current fault, worded like the verdict, unless the last line still describes it.
+// logIfChanged logs a fault that is new, or whose variant has changed since its last line.
 func (l *FindingLogger) logIfChanged(now time.Time, fault *trackedFault, assessment Assessment) {
 	variant := faultVariant{level: fault.level, cause: fault.Cause, dedupKey: fault.dedupKey}
 	if variant == fault.logged || now.Sub(fault.firstSeenAt) < logDelay {
@@ -194,7 +194,8 @@ func (l *FindingLogger) logIfEnded(now time.Time, key Key, assessment Assessment
 	case fault.logged != faultVariant{}:
 		l.write(v1.OK, l.recoveryLine(fault, recovery, assessment), nil)
 	case fault.tries > 0: // attempts have failed, but too briefly for a line
-		l.write(v1.Degraded, wording.Brief.Fill(wording.Facts{Subject: trimPeriod(fault.text), Detail: recovery}), fault.logFields)
+		text := wording.Brief.Fill(wording.Facts{Subject: trimPeriod(fault.text), Detail: recovery})
+		l.write(v1.Degraded, text, fault.logFields)
 	}
 }
 
